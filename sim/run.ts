@@ -26,6 +26,7 @@ import {
   SICK_BROKER,
   BROKER_CUTS,
   STORE_TROUBLES,
+  UNEQUAL_NODES,
   WRONG_CLOCKS,
 } from './faults/restore.ts';
 import { playWrongClocks } from './mistakes/clocks.ts';
@@ -53,6 +54,7 @@ import { playCut } from './streams/cuts.ts';
 import { playSickBroker } from './streams/sick.ts';
 import { compareContainment } from './containment/compare.ts';
 import { playDeaths } from './services/deaths.ts';
+import { playUnequalNodes } from './services/unequal-nodes.ts';
 import { playCrashLoop } from './streams/crash-loop.ts';
 import { playLateOrders } from './streams/late-orders.ts';
 import { playSlowLayouts } from './services/slow-layouts.ts';
@@ -155,6 +157,7 @@ class Run {
     if (this.#plan.faults.includes(CONTAINMENT_COMPARED)) return compareContainment(world, this.#plan.seed);
     if (this.#plan.faults.includes(STORE_TROUBLES)) return playStoreTrouble(world, this.#plan.seed);
     if (this.#plan.faults.includes(WORKER_DEATHS)) return playDeaths(world, this.#plan.seed);
+    if (this.#plan.faults.includes(UNEQUAL_NODES)) return playUnequalNodes(world, this.#plan.seed);
     if (this.#plan.faults.includes(SLOW_LAYOUTS)) return playSlowLayouts(world, this.#plan.seed);
     if (this.#plan.faults.includes(NODES_OVERLOADED)) return playOverload(world, this.#plan.seed);
     if (this.#plan.faults.includes(WRONG_CLOCKS)) return playWrongClocks(world, this.#plan.seed);

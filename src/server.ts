@@ -38,6 +38,7 @@ import {
 } from './node/index.ts';
 import { serveBackups } from './backup/index.ts';
 import type { ServeConfig } from './config.ts';
+import { sharedSettings } from './shared-settings.ts';
 import { failoverMsAt, Control, InlinePlanner, type PlannerHost } from './control/index.ts';
 import type { EvenkeelError } from './errors.ts';
 import type { Disk } from './platform/disk/disk.ts';
@@ -319,6 +320,14 @@ function startSurfaces(
   cpu.start();
   stoppers.add(() => cpu.stop());
   node.serve('node.cpu', async () => cpu.status);
+  const startedAtMs = clock.now();
+  node.serve('node.settings', async () => ({
+    upForMs: Math.round(clock.now() - startedAtMs),
+    settings: sharedSettings(config, {
+      maxStateBytes: node.maxStateBytes,
+      adminVerifier: parts.access.adminVerifier?.(),
+    }),
+  }));
   // Raft and its sockets may use every turn of the event loop. All other sliced work takes turns, one slice
   // at a time.
   const shared = onePerTurn(clock);

@@ -191,6 +191,11 @@ export const FEATURES = {
     enables: 'no leaderships for a broker that other brokers cannot reach',
     changes: '`unreachable` of a broker, and of the entry that sets its condition',
   },
+  recordedLeases: {
+    since: 8,
+    enables: 'one owner of a shard although the nodes have different timings',
+    changes: "`longestLeaseMs` of a snapshot's header, and the entry that sets it",
+  },
 } as const satisfies Record<string, FeatureRow>;
 
 export type Feature = keyof typeof FEATURES;

@@ -93,6 +93,8 @@ export interface Reports {
    * Default: none.
    */
   readonly cannotLoad?: ReadonlyMap<string, readonly string[]>;
+  /** The workers that no other worker has ever reached, and whose shards should therefore leave. Default: none. */
+  readonly neverReached?: ReadonlySet<string>;
   /** @deprecated It is ignored: no shard moves to test its loads. */
   readonly triedElsewhere?: ReadonlyMap<string, string>;
   /** @deprecated It is ignored: failed loads make no worker a last choice. */

@@ -10,7 +10,7 @@ export * from './services.ts';
 export * from './spare.ts';
 export * from './tiers.ts';
 export * from './trial.ts';
-export { failingMoves, movesOffFailingKeyLoads } from './moves/failing-handlers.ts';
+export { failingMoves, movesOffFailingWorkers } from './moves/failing-handlers.ts';
 export { reliefMoves } from './moves/relief.ts';
 export { spareMoves } from './moves/spares.ts';
 export { suspectMoves, watchedUntilMs } from './moves/suspects.ts';

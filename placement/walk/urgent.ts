@@ -1,6 +1,6 @@
 // The parts of a pass that need no layout.
 import type { AimRow, Assignment } from '../model/index.ts';
-import { failingMoves, movesOffFailingKeyLoads, spareMoves, trialMoves } from '../service/index.ts';
+import { failingMoves, movesOffFailingWorkers, spareMoves, trialMoves } from '../service/index.ts';
 import { advanceMove } from './moves.ts';
 import type { Pass } from './pass.ts';
 import { mayLead } from './promote.ts';
@@ -20,6 +20,6 @@ export function startUrgentHandOvers(pass: Pass, newAims: readonly AimRow[]): vo
   handOverAll(pass, trialMoves(pass));
   handOverForShutdown(pass, newAims);
   handOverAll(pass, failingMoves(pass));
-  handOverAll(pass, movesOffFailingKeyLoads(pass));
+  handOverAll(pass, movesOffFailingWorkers(pass));
   handOverAll(pass, spareMoves(pass));
 }

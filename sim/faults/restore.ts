@@ -29,6 +29,8 @@ export const LATE_DAMAGE = 'lateDamage';
 export const CONTAINMENT_COMPARED = 'containmentCompared';
 /** Workers that die, or only seem to (`sim/services/deaths.ts`). */
 export const WORKER_DEATHS = 'workerDeaths';
+/** Nodes with different timings, which take turns as Raft leader (`sim/services/unequal-nodes.ts`). */
+export const UNEQUAL_NODES = 'unequalNodes';
 /** Layouts that take minutes (`sim/services/slow-layouts.ts`). */
 export const SLOW_LAYOUTS = 'slowLayouts';
 /** Orders that an operator gives during such layouts (`sim/streams/late-orders.ts`). */
@@ -50,6 +52,7 @@ const OWN_RUNS = [
   LATE_DAMAGE,
   CONTAINMENT_COMPARED,
   WORKER_DEATHS,
+  UNEQUAL_NODES,
   SLOW_LAYOUTS,
   LATE_ORDERS,
   CRASH_LOOP,

@@ -24,6 +24,8 @@ export class Nodes {
   readonly ids: readonly string[];
   /** Makes the planner of the nodes that start from now on. */
   planner: NodeOptions['planner'];
+  /** By node: the settings with which it starts from now on, instead of the defaults. */
+  readonly settings = new Map<string, Partial<NodeOptions['config']>>();
   readonly #machines: Machines;
   readonly #admin: AdminClient;
   /** The nodes that have a process. The value is `null` while a node does not serve yet. */
@@ -165,6 +167,7 @@ export class Nodes {
       ...({ dataDir: 'data', initialClusterState, logLevel: 'silent', diskReserveBytes: 2 ** 29 } as const),
       broker: DEFAULT_BROKER_TIMINGS,
       raft: { electionTimeoutMs: 1_000, heartbeatMs: 250 },
+      ...this.settings.get(nodeId),
     };
     // A node that learns that its disk is old stops.
     const onFatal = (error: Error): void => {

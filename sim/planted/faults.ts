@@ -763,6 +763,34 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     ],
   },
   {
+    name: 'successor-ignores-recorded-lease',
+    fault: 'a Raft leader judges the leases of its predecessor by its own timings',
+    target: 'server',
+    seeds: 10,
+    only: 'unequalNodes',
+    edits: [
+      {
+        file: 'src/control/leases/long-leases.ts',
+        find: 'Math.max(silenceUntilFreeMs(timings), longestLeaseMs)',
+        replace: 'Math.max(silenceUntilFreeMs(timings), 0 * longestLeaseMs)',
+      },
+    ],
+  },
+  {
+    name: 'recorded-lease-lowered-early',
+    fault: 'a Raft leader lowers the recorded lease while longer leases still run',
+    target: 'server',
+    seeds: 10,
+    only: 'unequalNodes',
+    edits: [
+      {
+        file: 'src/control/leases/longest-lease.ts',
+        find: 'return areOver && ',
+        replace: 'return (areOver || true) && ',
+      },
+    ],
+  },
+  {
     name: 'outage-blames-workers',
     fault: 'a failure that all workers share counts against each',
     target: 'server',
@@ -906,8 +934,8 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     edits: [
       {
         file: 'src/control/leases/long-leases.ts',
-        find: 'silenceUntilFreeMs(timings), longMs);',
-        replace: 'silenceUntilFreeMs(timings), 0 * longMs);',
+        find: 'usualWaitMs(timings, state), longMs);',
+        replace: 'usualWaitMs(timings, state), 0 * longMs);',
       },
     ],
   },

@@ -42,7 +42,14 @@ import { approveLayout, discardLayout, layoutPart, rebalance } from './layout.ts
 import { setMeasures } from './measures.ts';
 import { done, type Outcome, type Sliced } from './outcome.ts';
 import { placement } from './placement.ts';
-import { allowLongLeases, setPolicy, cancelMoves, setPause, raiseVersion } from './settings.ts';
+import {
+  allowLongLeases,
+  setLongestLease,
+  setPolicy,
+  cancelMoves,
+  setPause,
+  raiseVersion,
+} from './settings.ts';
 import { renameResource } from './rename.ts';
 import { abandonShard, changeResources } from './resource.ts';
 import { confirm, report, setCondition } from './report.ts';
@@ -234,6 +241,7 @@ function estimateRows(state: ClusterState, command: Command): number {
     case 'noteReplaced':
     case 'noteStall':
     case 'allowLongLeases':
+    case 'setLongestLease':
     case 'setDrain':
     case 'setMode':
     case 'overrideBroker':
@@ -378,6 +386,8 @@ function* dispatch(state: ClusterState, command: Command): Sliced<Outcome> {
       return yield* raiseEpochs(state, command);
     case 'allowLongLeases':
       return allowLongLeases(state, command);
+    case 'setLongestLease':
+      return setLongestLease(state, command);
     case 'setPause':
       return setPause(state, command);
     case 'cancelMoves':

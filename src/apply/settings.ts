@@ -49,6 +49,11 @@ export function allowLongLeases(state: ClusterState, { untilMs }: CommandOf<'all
   return done({});
 }
 
+export function setLongestLease(state: ClusterState, { ms }: CommandOf<'setLongestLease'>): Outcome {
+  state.setLongestLease(ms);
+  return done({});
+}
+
 /** Begins, prolongs or ends the pause of a broker or resource. */
 export function setPause(state: ClusterState, command: CommandOf<'setPause'>): Outcome {
   return setStops(state, command, withPause(state.stops, command, state.timeMs));

@@ -294,6 +294,8 @@ const SINGLE_COMMANDS = {
    * time never decreases.
    */
   allowLongLeases: since(versionOf('longLeases'), { untilMs: counter }),
+  /** Records how long a usual lease of this Raft leader may last, with its margins. */
+  setLongestLease: since(versionOf('recordedLeases'), { ms: counter }),
   setPause: pauseFields,
   cancelMoves: { ...scopeFields, scope: { type: 'oneOf', of: ['all', 'broker', 'resource'] } },
   report: {

@@ -142,6 +142,7 @@ export function commandProblem(command: Command): Problem | null {
     case 'widenEpochs':
     case 'raiseEpochs':
     case 'allowLongLeases':
+    case 'setLongestLease':
     case 'setDrain':
     case 'endModes':
     case 'setCondition':

@@ -46,6 +46,8 @@ export class LeaderTerm {
   readonly workers: Containment;
   readonly passes: Passes;
   readonly pace: Pace;
+  /** The members whose state is out of date, because their logs stand still. Their brokers should use other nodes. */
+  membersLeftBehind: readonly string[] = [];
   readonly #batcher: Batcher;
   readonly #options: ControlOptions;
   #sessions = 0;
@@ -100,6 +102,14 @@ export class LeaderTerm {
   /** Returns the lease that a heartbeat gets now, and the time until the next heartbeat is due. */
   lease(): Lease {
     return leaseAt(this.nowMs(), this.#options.timings, this.#options.node.state);
+  }
+
+  /** Updates `membersLeftBehind`, which is read too often to be computed each time. */
+  noteMembers(): void {
+    const standingStill = this.#options.node.standingStill?.() ?? [];
+    this.membersLeftBehind = standingStill.flatMap(({ member, isLeftBehind }) =>
+      isLeftBehind ? member : [],
+    );
   }
 
   start(): void {

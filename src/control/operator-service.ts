@@ -131,7 +131,11 @@ function concerns(leaderTerm: LeaderTerm, state: StateView, timings: BrokerTimin
   const losing = leaderTerm.reports.shards.catchUps.losing(state, leaderTerm.nowMs());
   const vitals = leaderTerm.reports.vitals.list(state.brokers);
   const waitingToStop = leaderTerm.delayedStops.waiting;
+  const leaseless = leaderTerm.leases.leaseless.list();
+  const doubles = leaderTerm.registrations.doubles.list();
   return {
+    ...(leaseless.length > 0 && { leaseless }),
+    ...(doubles.length > 0 && { doubles }),
     ...(vitals.length > 0 && { vitals }),
     ...brokenLinksOf(leaderTerm),
     ...(waitingToStop.length > 0 && { waitingToStop }),

@@ -62,6 +62,8 @@ export interface RegisterParams {
   readonly revivable?: true;
   /** The worker reports when a shard works while its own row has `untried`. */
   readonly trials?: true;
+  /** No heartbeat of the broker has been answered for a whole lease, and its view has not advanced. */
+  readonly leaseless?: true;
   /** The token of this process. `predecessor` is that of a dead process whose lock this one has taken. */
   readonly process?: string;
   readonly predecessor?: string;
@@ -126,6 +128,8 @@ export interface HeartbeatParams extends SessionParams {
   /** Set while the broker is checking the records that it found at its start. */
   readonly checking?: true;
   readonly certificate?: CertificateMessage;
+  /** As in `RegisterParams`. */
+  readonly leaseless?: true;
   readonly links?: LinksMessage;
   /** How long the broker's process was paused, if that has cost it its lease, ms. */
   readonly stalledMs?: number;
@@ -159,6 +163,9 @@ export interface HeartbeatAnswer {
   readonly lifecycle: Lifecycle;
   readonly leaseMs: number;
   readonly heartbeatMs?: number;
+  readonly marginMs?: number;
+  /** The members whose logs lack committed entries and stand still. It is meant for the node, and not for the broker. */
+  readonly leftBehind?: readonly string[];
   readonly term: number;
   readonly loadReportMs?: number;
   readonly leaseFromRevision?: number;

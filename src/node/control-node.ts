@@ -61,6 +61,15 @@ export interface ControlNode {
   /** How the wall clocks of the members compare. */
   wallClocks(): ClockStatus;
   raftStatus(): RaftStatusView;
+  /** Returns the members that reply to this Raft leader, but whose logs stand still. */
+  standingStill?(): readonly StillMember[];
+}
+
+export interface StillMember {
+  readonly member: string;
+  readonly forMs: number;
+  /** Whether it lacks entries that are committed, so that its state is out of date. */
+  readonly isLeftBehind: boolean;
 }
 
 export interface LeaderStatus {

@@ -4,7 +4,7 @@ import { MAX_STATE_BYTES, type Command, type Proposed, type ProposeOptions } fro
 import { Activity, reported } from './activity.ts';
 import { ClusterTime } from './cluster-time.ts';
 import { DiskGuard } from './disk/guard.ts';
-import type { ControlNode, LeaderStatus, RaftStatusView } from './control-node.ts';
+import type { ControlNode, LeaderStatus, RaftStatusView, StillMember } from './control-node.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { Logger } from '../platform/logging/logger.ts';
 import type { StateView } from '../state/index.ts';
@@ -157,6 +157,13 @@ export class LocalNode implements ControlNode {
 
   clusterTimeMs(): number {
     return this.time.nowMs();
+  }
+
+  standingStill(): StillMember[] {
+    const { progress, commitIndex } = this.#options.raft.status();
+    return Object.entries(progress).flatMap(([member, { stillMs, match }]) =>
+      stillMs === undefined ? [] : { member, forMs: Math.round(stillMs), isLeftBehind: match < commitIndex },
+    );
   }
 
   raftStatus(): RaftStatusView {

@@ -182,6 +182,14 @@ export interface Concerns {
   readonly stuck: StuckShards;
   /** Brokers that are silent for longer than their lease and not yet declared down. */
   readonly unheard: readonly { readonly broker: string; readonly forMs: number }[];
+  /** The brokers that are heard, but say that they get no lease. */
+  readonly leaseless?: readonly { readonly broker: string; readonly forMs: number }[];
+  /** The processes that keep trying to register under the id of a connected broker. */
+  readonly doubles?: readonly {
+    readonly broker: string;
+    readonly address: string | null;
+    readonly forMs: number;
+  }[];
   /** A broker is declared down after this much silence, ms. */
   readonly downAfterMs: number;
   /** How much longer a restored cluster refuses all registrations, ms. It is absent once it admits them. */

@@ -100,6 +100,8 @@ export interface NodeStatus {
   readonly ready: boolean;
   /** The release that the member runs. */
   readonly version: string | null;
+  /** Only the Raft leader gives this: the members whose logs stand still. */
+  readonly standingStill?: readonly { readonly member: string; readonly forMs: number }[];
 }
 
 /**
@@ -141,6 +143,10 @@ export interface MemberServices {
   'node.disk': (params: NoParams) => Promise<DiskStatus>;
   /** Returns whether the member lacks CPU. Release 0.3.0 lacks this service. */
   'node.cpu': (params: NoParams) => Promise<CpuStatus>;
+  /** Returns the settings that all members should share, by flag. Releases before 0.10.0 lack this service. */
+  'node.settings': (
+    params: NoParams,
+  ) => Promise<{ readonly upForMs: number; readonly settings: Readonly<Record<string, string>> }>;
   /** Returns the time on each wall clock that the member knows, including its own, in ms since 1970. */
   'node.clock': (params: NoParams) => Promise<readonly (readonly [member: string, wallMs: number])[]>;
   /** Resolves once a snapshot of the member's applied state is on its disk. */

@@ -261,10 +261,12 @@ export interface BrokerAnswers {
     readonly lifecycle: Lifecycle;
     readonly leaseMs: number;
     /**
-     * The interval between heartbeats while leases are longer than usual, ms. If absent, the interval from
-     * `register` applies.
+     * The interval between heartbeats, ms. It is given while leases are longer than usual, and after a change of the
+     * Raft leader. If absent, the interval from `register` applies.
      */
     readonly heartbeatMs?: number;
+    /** The margin of this lease, ms. If absent, the margin from `register` applies. */
+    readonly marginMs?: number;
     readonly term: number;
     /** How often to report loads and sizes, ms. It is absent if the cluster takes no such reports. */
     readonly loadReportMs?: number;

@@ -9,6 +9,8 @@ export interface RequestCountsMessage {
   readonly failed: number;
   /** How many hops the worker has received. */
   readonly receivedHops: number;
+  /** Set until the process has received its first hop. */
+  readonly neverReached?: true;
   /** The hops that this worker has sent and that were not accepted, counted for each owner. */
   readonly failedHops?: readonly { readonly to: string; readonly count: number }[];
 }

@@ -152,6 +152,9 @@ export class ClusterState implements StateView {
   get longLeasesUntilMs(): number {
     return this.#header.longLeasesUntilMs;
   }
+  get longestLeaseMs(): number {
+    return this.#header.longestLeaseMs;
+  }
   get hashAt(): { readonly index: number; readonly hash: string } {
     return this.#header.hashAt;
   }
@@ -363,6 +366,10 @@ export class ClusterState implements StateView {
 
   allowLongLeases(untilMs: number): void {
     this.#header.longLeasesUntilMs = Math.max(this.longLeasesUntilMs, untilMs);
+  }
+
+  setLongestLease(ms: number): void {
+    this.#header.longestLeaseMs = ms;
   }
 
   /** Raises the highest generation, above which new shards begin. */

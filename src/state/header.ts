@@ -32,6 +32,7 @@ export interface Header {
   readonly origin: Origin;
   readonly clusterVersion: number;
   readonly longLeasesUntilMs: number;
+  readonly longestLeaseMs: number;
   readonly hashAt: { readonly index: number; readonly hash: string };
 }
 
@@ -50,6 +51,7 @@ export const EMPTY_HEADER: Header = {
   origin: {},
   clusterVersion: FIRST_CLUSTER_VERSION,
   longLeasesUntilMs: 0,
+  longestLeaseMs: 0,
   hashAt: { index: 0, hash: '0000000000000000' },
 };
 

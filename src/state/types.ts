@@ -332,6 +332,8 @@ export interface StateView {
   readonly clusterVersion: number;
   /** Until this cluster time, a broker may serve on a lease that is longer than usual. 0 if none was ever allowed. */
   readonly longLeasesUntilMs: number;
+  /** No usual lease that may still run is longer than this, with its margins, ms. 0 if no Raft leader has recorded it. */
+  readonly longestLeaseMs: number;
   /** The size of all rows in MessagePack. A snapshot has at most this size. Equal on all members at equal `appliedIndex`. */
   readonly bytes: number;
   /** Imports that are not committed yet, the oldest first. */

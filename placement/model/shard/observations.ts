@@ -88,4 +88,6 @@ export interface WorkerTraffic {
   readonly failed: number;
   /** Whether other workers pass requests to this worker, and none of those requests arrives. */
   readonly isUnreachable: boolean;
+  /** Set if other workers have tried to pass requests to this worker, and none has ever arrived. */
+  readonly wasNeverReached?: true;
 }

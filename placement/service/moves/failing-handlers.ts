@@ -2,6 +2,7 @@ import { compareShards, failsEverywhere } from '../../model/index.ts';
 import { Successors } from '../next-owner.ts';
 import type { ServiceMove } from '../pass-view.ts';
 import type { ServicePass } from '../service.ts';
+import { resourcesOf } from '../services.ts';
 import { isTrusted } from '../tiers.ts';
 
 /**
@@ -28,23 +29,31 @@ export function* failingMoves(pass: ServicePass): Iterable<ServiceMove> {
 }
 
 /**
- * Yields a hand-over for each shard of a worker that cannot load keys. The callers of these shards fail, so no
- * pause, approval or settle time delays the moves.
+ * Yields a hand-over for each shard of a worker that cannot load keys, or that nobody has ever reached. The callers of
+ * these shards fail, so no pause, approval or settle time delays the moves.
  */
-export function* movesOffFailingKeyLoads(pass: ServicePass): Iterable<ServiceMove> {
-  for (const [resource, workers] of pass.reports.cannotLoad ?? []) {
-    const successors = new Successors(pass);
-    for (const row of pass.service(resource).movable()) {
-      if (pass.ephemeralSlots.isSpent) return;
-      if (!workers.includes(row.leader)) continue;
-      const to = successors.choose(row, undefined);
-      if (to === undefined || !isTrusted(pass.cluster.brokers.get(to)!)) continue;
-      yield {
-        row,
-        to,
-        rule: 'handler_failed',
-        detail: `${row.leader} cannot load keys, and other workers can`,
-      };
-    }
+export function* movesOffFailingWorkers(pass: ServicePass): Iterable<ServiceMove> {
+  const { cannotLoad = [], neverReached = [] } = pass.reports;
+  for (const [resource, workers] of cannotLoad)
+    yield* movesOff(pass, resource, workers, 'cannot load keys, and other workers can');
+  for (const worker of neverReached)
+    for (const resource of resourcesOf(pass.cluster.brokers.get(worker)))
+      if (pass.cluster.resources.has(resource))
+        yield* movesOff(pass, resource, [worker], 'has never been reached by another worker');
+}
+
+function* movesOff(
+  pass: ServicePass,
+  resource: string,
+  workers: readonly string[],
+  why: string,
+): Iterable<ServiceMove> {
+  const successors = new Successors(pass);
+  for (const row of pass.service(resource).movable()) {
+    if (pass.ephemeralSlots.isSpent) return;
+    if (!workers.includes(row.leader)) continue;
+    const to = successors.choose(row, undefined);
+    if (to === undefined || !isTrusted(pass.cluster.brokers.get(to)!)) continue;
+    yield { row, to, rule: 'handler_failed', detail: `${row.leader} ${why}` };
   }
 }

@@ -65,6 +65,7 @@ export const RECORDERS: { readonly [T in Command['type']]: Recorder<T> | null } 
   rebalance: () => [{ event: 'rebalance' }],
   noteGroup: ({ command: { event, member, term } }) => [{ event, detail: ['member', member, term] }],
   allowLongLeases: null,
+  setLongestLease: null,
   raiseVersion: (applied) => [
     { event: 'version_raised', detail: ['fields', 'version', '', String(applied.command.to)] },
     ...rowChanges(applied),

@@ -27,6 +27,7 @@ import { DeathReporter } from './death-reporter.ts';
 import { Heartbeats } from './heartbeats.ts';
 import { Lease } from './lease.ts';
 import { ReconnectingConnection, type ConnectionFailure } from './reconnecting-connection.ts';
+import { LeaseWait } from './lease-wait.ts';
 import { Registrar } from './registrar.ts';
 import { Shutdown, type Closed, type CloseOptions } from './shutdown.ts';
 import { unservedFields } from './unserved-report.ts';
@@ -47,6 +48,7 @@ export class BrokerClient {
   readonly #lease: Lease;
   readonly #link: ReconnectingConnection;
   readonly #registrar: Registrar;
+  readonly #leaseWait: LeaseWait;
   readonly #newDeathReporter: () => DeathReporter | undefined;
   #deathReporter: DeathReporter | undefined;
   /** The length of a process stall that cost the lease. It is kept until a heartbeat has reported it. */
@@ -107,10 +109,12 @@ export class BrokerClient {
         onFailure: (failure) => this.#failed(failure),
       },
     );
+    this.#leaseWait = new LeaseWait(this.#clock);
     this.#registrar = new Registrar({
       ...given,
       clock: this.#clock,
       lease: this.#lease,
+      leaseWait: this.#leaseWait,
       view: this.view,
       proofs: () => this.#deathReporter?.fields(),
       isCurrent: (connection) => this.#link.current === connection,
@@ -369,6 +373,7 @@ export class BrokerClient {
     const registered = await this.#registrar.register(connection);
     if (this.#link.current !== connection || registered === null) return;
     this.#link.accepted();
+    let answers = 0;
     this.#heartbeats = new Heartbeats({
       connection,
       clock: this.#clock,
@@ -376,13 +381,15 @@ export class BrokerClient {
       registered,
       registerMs: this.#clock.now() - askedAtMs,
       fields: () => {
-        const fields = this.#heartbeatFields();
+        const fields = { ...this.#heartbeatFields(), ...this.#leaseWait.fields() };
+        this.#leaseWait.asked(registered.leaseMs);
         this.#stall = {};
         return fields;
       },
       onStall: (stalledMs) => (this.#stall = { stalledMs }),
       lags: (revision) => this.#isRevivable && this.view.revision < revision,
       onAnswer: (answer) => {
+        if (++answers > 1) this.#leaseWait.progressed();
         this.#lifecycle = answer.lifecycle;
         this.#failoverMs =
           ((registered.expiryMs + registered.marginMs) * answer.leaseMs) / registered.leaseMs;
@@ -399,7 +406,9 @@ export class BrokerClient {
   }
 
   #take(push: BrokerPush): void {
+    const { revision } = this.view;
     const update = this.view.take(push);
+    if (this.view.revision > revision) this.#leaseWait.progressed();
     if (update === null) return;
     if ('revision' in push) this.#registrar.see(push);
     this.#handlers.onView?.(update);

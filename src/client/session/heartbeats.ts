@@ -155,7 +155,7 @@ export class Heartbeats {
     this.#awaitedRevision = lags(from) ? from : null;
     if (this.#awaitedRevision === null) {
       this.#renewedAtMs = clock.now();
-      lease.renew(sent.moment, { leaseMs: answer.leaseMs, marginMs: registered.marginMs });
+      lease.renew(sent.moment, { leaseMs: answer.leaseMs, marginMs: answer.marginMs ?? registered.marginMs });
     }
     onAnswer(answer);
   }

@@ -6,6 +6,7 @@ import { REQUEST_TIMEOUT_MS, type BrokerConnection } from './broker-connection.t
 import type { BrokerView } from './broker-view.ts';
 import { inventoryParts } from './inventory.ts';
 import type { Lease } from './lease.ts';
+import type { LeaseWait } from './lease-wait.ts';
 import { isStartUncounted, stepAfter, type RegisterAttempt } from './refusals.ts';
 import { UnansweredRegistrations } from './unanswered-registrations.ts';
 
@@ -18,6 +19,7 @@ interface RegistrarOptions extends Pick<
 > {
   readonly clock: Clock;
   readonly lease: Lease;
+  readonly leaseWait?: LeaseWait;
   readonly view: BrokerView;
   /** Returns further fields of `register`, if there are any. */
   readonly proofs?: () => Promise<object> | undefined;
@@ -140,6 +142,7 @@ export class Registrar {
       ...proofs,
       ...this.#describeHistory(resumes),
       ...this.#describeAbilities(resumes),
+      ...this.#options.leaseWait?.fields(),
       ...(inventoryFor !== undefined && { inventoryFor }),
     };
     // Only a new registration is tracked, because the cluster may accept it although the answer is lost.

@@ -13,6 +13,7 @@ export class RequestCounts {
   #counts = { ended: 0, failed: 0, receivedHops: 0 };
   /** The failed attempts to forward a request, counted for each owner. */
   readonly #failedHops = new Map<string, number>();
+  #wasReached = false;
 
   requestEnded(outcome: RequestOutcome): void {
     if (outcome !== 'skipped') this.#counts.ended++;
@@ -21,6 +22,7 @@ export class RequestCounts {
 
   hopReceived(): void {
     this.#counts.receivedHops++;
+    this.#wasReached = true;
   }
 
   hopFailed(to: string): void {
@@ -31,7 +33,11 @@ export class RequestCounts {
   /** Returns the counts, and begins again at zero. */
   take(): RequestCountsMessage {
     const failedHops = Array.from(this.#failedHops, ([to, count]) => ({ to, count }));
-    const message = { ...this.#counts, ...(failedHops.length > 0 && { failedHops }) };
+    const message = {
+      ...this.#counts,
+      ...(!this.#wasReached && { neverReached: true as const }),
+      ...(failedHops.length > 0 && { failedHops }),
+    };
     this.#counts = { ended: 0, failed: 0, receivedHops: 0 };
     this.#failedHops.clear();
     return message;

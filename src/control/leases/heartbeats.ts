@@ -18,7 +18,7 @@ export async function heartbeat(
   params: HeartbeatParams,
 ): Promise<HeartbeatAnswer> {
   noteHeartbeat(leaderTerm, state, params);
-  await leaderTerm.leases.rounds.join();
+  await confirm(leaderTerm);
   leaderTerm.assertLeading();
   return grantLease(leaderTerm, state, timings, params);
 }
@@ -34,11 +34,16 @@ export async function heartbeats(
   sessions: readonly HeartbeatParams[],
 ): Promise<(HeartbeatAnswer | null)[]> {
   const noted = sessions.map((params) => unlessRefused(() => noteHeartbeat(leaderTerm, state, params)));
-  await leaderTerm.leases.rounds.join();
+  await confirm(leaderTerm);
   leaderTerm.assertLeading();
   return sessions.map((params, i) =>
     noted[i] === null ? null : unlessRefused(() => grantLease(leaderTerm, state, timings, params)),
   );
+}
+
+/** Resolves after a quorum round. A lease that is longer than the log's record is written to the log first. */
+function confirm({ leases: { longest, rounds } }: LeaderTerm): Promise<void> {
+  return longest.isCovered ? rounds.join() : longest.record().then(() => rounds.join());
 }
 
 function unlessRefused<T>(step: () => T): T | null {
@@ -51,7 +56,9 @@ function unlessRefused<T>(step: () => T): T | null {
 }
 
 function noteHeartbeat(leaderTerm: LeaderTerm, state: StateView, params: HeartbeatParams): void {
+  leaderTerm.leases.leaseless.assertHeard(params.broker, params.leaseless);
   recordContact(leaderTerm, state, params);
+  leaderTerm.leases.leaseless.note(params.broker, params.leaseless);
   leaderTerm.reports.freeSpace.note(params);
   leaderTerm.reports.vitals.note(params);
   leaderTerm.reports.links.note(params);
@@ -66,12 +73,17 @@ function grantLease(
   leaderTerm: LeaderTerm,
   state: StateView,
   timings: BrokerTimings,
-  { broker, incarnation, requests, checking }: HeartbeatParams,
+  { broker, incarnation, session, requests, checking }: HeartbeatParams,
 ): HeartbeatAnswer {
   const row = currentRow(state, broker, incarnation);
   if (!leaderTerm.leases.liveness.mayLease(broker)) {
     throw new EvenkeelError('unavailable', `broker ${broker} is being registered or declared gone; retry`);
   }
+  if (!leaderTerm.leases.longest.isCovered)
+    throw new EvenkeelError(
+      'unavailable',
+      'the Raft leader has yet to record the length of its leases; retry',
+    );
   const { reportMs } = leaderTerm.reports.loads;
   const { leaseMs, heartbeatMs } = leaderTerm.lease();
   const discardUnsaved = leaderTerm.reports.unsaved.takeDiscards(broker);
@@ -79,6 +91,9 @@ function grantLease(
     lifecycle: row.lifecycle,
     leaseMs,
     ...(heartbeatMs > timings.heartbeatMs && { heartbeatMs }),
+    // The broker has got its other timings from an earlier Raft leader, whose settings may differ.
+    ...(session.term !== leaderTerm.term && { heartbeatMs, marginMs: timings.marginMs }),
+    ...(leaderTerm.membersLeftBehind.length > 0 && { leftBehind: leaderTerm.membersLeftBehind }),
     term: leaderTerm.term,
     ...(reportMs !== undefined && { loadReportMs: reportMs }),
     ...(checking && { checkAwaited: leaderTerm.reports.vitals.isCheckAwaited(broker, leaderTerm.nowMs()) }),

@@ -12,14 +12,17 @@
  *     4.0 s   b1's lease ends, and b1 stops serving.
  *     6.5 s   The leader has not heard b1 for `expiryMs` + `marginMs`. It declares b1 down, and promotes b2.
  *
- * Two rules keep this safe when the Raft leader changes. A lease is granted only after a quorum has confirmed
- * the leadership (`heartbeats.ts`), and a new leader counts every silence from zero (`liveness.ts`).
+ * Three rules keep this safe when the Raft leader changes. A lease is granted only after a quorum has confirmed
+ * the leadership (`heartbeats.ts`), a new leader counts every silence from zero (`liveness.ts`), and it waits for
+ * the longest lease that the log records (`longest-lease.ts`).
  */
 import type { Reports } from '../../../placement/model/index.ts';
 import type { Change } from '../../state/index.ts';
 import type { ControlOptions } from '../options.ts';
 import type { Proposer } from '../upkeep/proposals.ts';
 import { leasedUntil, Liveness } from './liveness.ts';
+import { Leaseless } from './leaseless.ts';
+import { LongestLease } from './longest-lease.ts';
 import { RestartLoops } from './restart-loops.ts';
 import { QuorumRounds } from './rounds.ts';
 import { Stalls } from './stalls.ts';
@@ -30,15 +33,19 @@ import { Stalls } from './stalls.ts';
  */
 export class Leases {
   readonly liveness: Liveness;
+  readonly longest: LongestLease;
+  readonly leaseless: Leaseless;
   readonly rounds: QuorumRounds;
   readonly restartLoops: RestartLoops;
   readonly stalls: Stalls;
   readonly #options: ControlOptions;
 
-  constructor(proposer: Proposer, options: ControlOptions) {
+  constructor(proposer: Proposer & { nowMs(): number }, options: ControlOptions) {
     const { node, clock, timings } = options;
     this.#options = options;
-    this.liveness = new Liveness(clock, timings);
+    this.liveness = new Liveness(clock, timings, node.state);
+    this.longest = new LongestLease(proposer, node.state, timings);
+    this.leaseless = new Leaseless(this.liveness, () => proposer.nowMs(), options);
     this.rounds = new QuorumRounds(clock, () => node.confirmLeadership(timings.leaseMs));
     this.restartLoops = new RestartLoops(node.state, timings);
     this.stalls = new Stalls(proposer, options);
@@ -46,7 +53,8 @@ export class Leases {
 
   note(change: Change): void {
     this.restartLoops.note(change);
-    if (change.kind === 'brokerRemoved') this.liveness.forget(change.id);
+    if (change.kind === 'brokerRemoved')
+      for (const each of [this.liveness, this.leaseless]) each.forget(change.id);
   }
 
   forPlanner(
@@ -64,7 +72,7 @@ export class Leases {
       nonExclusive: new Set(
         [...leasedUntilMs.keys()].filter((id) => this.liveness.understandsNonExclusive(id)),
       ),
-      unheard: new Set(this.liveness.unheard(state.brokers.values())),
+      unheard: new Set([...this.liveness.unheard(state.brokers.values()), ...this.leaseless.distrusted]),
       patience: this.liveness.patience,
     };
   }

@@ -3,7 +3,13 @@ import { keepsRecords } from '../../command/index.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { SessionParams, SessionRef } from '../../node/index.ts';
 import type { BrokerRow, StateView } from '../../state/index.ts';
-import { freeAtMs, LONG_LEASE_FACTOR, longestSilenceUntilFreeMs } from './long-leases.ts';
+import {
+  freeAtMs,
+  LONG_LEASE_FACTOR,
+  longestSilenceUntilFreeMs,
+  usualWaitMs,
+  type LeaseRecord,
+} from './long-leases.ts';
 import { leaseWithMarginsMs, silenceUntilFreeMs, type BrokerTimings } from './timings.ts';
 
 export function isOlderSession(a: SessionRef, b: SessionRef): boolean {
@@ -46,6 +52,7 @@ export class Liveness {
   readonly tickMs: number;
   readonly #clock: Clock;
   readonly #timings: BrokerTimings;
+  readonly #record: Partial<LeaseRecord>;
   readonly #contacts = new Map<string, Contact>();
   /** For each broker, the number of unresolved proposals that would end its incarnation. */
   readonly #ending = new Map<string, number>();
@@ -53,7 +60,8 @@ export class Liveness {
   #patience = 1;
   #tickedAtMs: number;
 
-  constructor(clock: Clock, timings: BrokerTimings) {
+  constructor(clock: Clock, timings: BrokerTimings, record: Partial<LeaseRecord> = {}) {
+    this.#record = record;
     this.#clock = clock;
     this.#timings = timings;
     this.tickMs = timings.heartbeatMs / 4;
@@ -164,7 +172,7 @@ export class Liveness {
   isSilent(row: Pick<BrokerRow, 'id' | 'incarnation' | 'imported'> & Pick<Broker, 'labels'>): boolean {
     const contact = this.#contact(row.id, row.incarnation);
     const enoughMs = silenceUntilFreeMs(this.#timings);
-    const returnMs = longestSilenceUntilFreeMs(this.#timings) + enoughMs;
+    const returnMs = longestSilenceUntilFreeMs(this.#timings, this.#record) + enoughMs;
     const limitMs = !row.imported
       ? enoughMs
       : keepsRecords(row)
@@ -182,7 +190,7 @@ export class Liveness {
     if (contact?.incarnation !== incarnation || !contact.disconnected) return false;
     const awakeMs = this.#awakeNowMs();
     // An earlier leader may have granted a longer `leaseMs`, so a new leader first waits for the full time.
-    if (awakeMs < silenceUntilFreeMs(this.#timings)) return false;
+    if (awakeMs < usualWaitMs(this.#timings, this.#record)) return false;
     return awakeMs - contact.heardAwakeMs >= leaseWithMarginsMs(this.#timings);
   }
 
@@ -257,7 +265,7 @@ export class Liveness {
   #reliedOnUntilMs({ session, earlierLeaseEndsMs }: Contact): number {
     return session?.nonExclusive === true
       ? earlierLeaseEndsMs
-      : this.#clock.now() + longestSilenceUntilFreeMs(this.#timings);
+      : this.#clock.now() + longestSilenceUntilFreeMs(this.#timings, this.#record);
   }
 
   #awakeNowMs(): number {
@@ -293,7 +301,7 @@ export class Liveness {
  * @returns cluster time in ms by broker id, without the brokers whose time has passed
  */
 export function leasedUntil(
-  state: Pick<StateView, 'brokers' | 'longLeasesUntilMs'>,
+  state: Pick<StateView, 'brokers'> & LeaseRecord,
   nowMs: number,
   timings: BrokerTimings,
 ): Map<string, number> {
@@ -309,11 +317,7 @@ export function leasedUntil(
  * Returns until when one broker may serve on an old lease, as `leasedUntil` does, even if that time has
  * passed.
  */
-export function leaseEndMs(
-  row: BrokerRow,
-  timings: BrokerTimings,
-  state: Pick<StateView, 'longLeasesUntilMs'>,
-): number {
+export function leaseEndMs(row: BrokerRow, timings: BrokerTimings, state: LeaseRecord): number {
   const gone = row.lifecycle === 'down' || row.lifecycle === 'left';
   // A process that has stopped has ended only its own lease. The process that it replaced may still have a
   // lease, which the code below checks.

@@ -14,25 +14,30 @@ export const LONG_LEASE_FACTOR = 3;
 /** One entry lets the leader grant the longest leases for the duration of this many usual leases. */
 const RENEW_AFTER_LEASES = 2;
 
-type LongLeases = Pick<StateView, 'longLeasesUntilMs'>;
+/** What the log says about the leases that may be running. */
+export type LeaseRecord = Pick<StateView, 'longLeasesUntilMs'> & Partial<Pick<StateView, 'longestLeaseMs'>>;
 
-/**
- * Like `silenceUntilFreeMs`, but for the longest possible lease. The result must not depend on `leaseMs`,
- * because that setting differs between nodes while an operator changes it.
- */
-export function longestSilenceUntilFreeMs(timings: BrokerTimings): number {
-  return LONG_LEASE_FACTOR * silenceUntilFreeMs(timings);
+/** Like `silenceUntilFreeMs`, but it also covers the usual leases of an earlier Raft leader with other timings. */
+export function usualWaitMs(timings: BrokerTimings, { longestLeaseMs = 0 }: Partial<LeaseRecord>): number {
+  return Math.max(silenceUntilFreeMs(timings), longestLeaseMs);
+}
+
+/** Like `usualWaitMs`, but for the longest possible lease. Without `state`, it covers only this node's leases. */
+export function longestSilenceUntilFreeMs(timings: BrokerTimings, state: Partial<LeaseRecord> = {}): number {
+  return LONG_LEASE_FACTOR * usualWaitMs(timings, state);
 }
 
 /** Returns until when a broker that was last heard at `heardAtMs` may serve shards. Both are cluster time, ms. */
-export function freeAtMs(heardAtMs: number, timings: BrokerTimings, state: LongLeases): number {
-  const longMs = Math.min(heardAtMs + longestSilenceUntilFreeMs(timings), state.longLeasesUntilMs);
-  return Math.max(heardAtMs + silenceUntilFreeMs(timings), longMs);
+export function freeAtMs(heardAtMs: number, timings: BrokerTimings, state: LeaseRecord): number {
+  const longMs = Math.min(heardAtMs + longestSilenceUntilFreeMs(timings, state), state.longLeasesUntilMs);
+  return Math.max(heardAtMs + usualWaitMs(timings, state), longMs);
 }
 
 /** Returns the longest time that the shards of a broker would wait if the broker fell silent now, ms. */
-export function failoverMsAt(nowMs: number, timings: BrokerTimings, state: LongLeases): number {
-  return nowMs < state.longLeasesUntilMs ? longestSilenceUntilFreeMs(timings) : silenceUntilFreeMs(timings);
+export function failoverMsAt(nowMs: number, timings: BrokerTimings, state: LeaseRecord): number {
+  return nowMs < state.longLeasesUntilMs
+    ? longestSilenceUntilFreeMs(timings, state)
+    : usualWaitMs(timings, state);
 }
 
 /**
@@ -42,17 +47,18 @@ export function failoverMsAt(nowMs: number, timings: BrokerTimings, state: LongL
 export function restoreWaitMs(
   nowMs: number,
   timings: BrokerTimings,
-  { origin }: Pick<StateView, 'origin'>,
+  state: Pick<StateView, 'origin'> & Partial<LeaseRecord>,
 ): number {
-  if (origin.restore === undefined) return 0;
-  return Math.max(0, origin.restore.atMs + longestSilenceUntilFreeMs(timings) - nowMs);
+  const { restore } = state.origin;
+  if (restore === undefined) return 0;
+  return Math.max(0, restore.atMs + longestSilenceUntilFreeMs(timings, state) - nowMs);
 }
 
 /** How long a lease lasts, and when the next heartbeat is due. */
 export type Lease = Pick<BrokerTimings, 'leaseMs' | 'heartbeatMs'>;
 
 /** Returns the lease that a heartbeat gets at this cluster time. The lease always ends before `freeAtMs`. */
-export function leaseAt(nowMs: number, timings: BrokerTimings, state: LongLeases): Lease {
+export function leaseAt(nowMs: number, timings: BrokerTimings, state: LeaseRecord): Lease {
   const factor = Math.min((state.longLeasesUntilMs - nowMs) / silenceUntilFreeMs(timings), LONG_LEASE_FACTOR);
   if (factor <= 1) return timings;
   return {
@@ -68,7 +74,7 @@ export function leaseAt(nowMs: number, timings: BrokerTimings, state: LongLeases
 export function longLeasesEntry(
   nowMs: number,
   timings: BrokerTimings,
-  state: LongLeases & Pick<StateView, 'clusterVersion'>,
+  state: LeaseRecord & Pick<StateView, 'clusterVersion'>,
 ): CommandOf<'allowLongLeases'> | null {
   const neededMs = nowMs + longestSilenceUntilFreeMs(timings);
   if (!hasFeature(state, 'longLeases') || state.longLeasesUntilMs >= neededMs) return null;

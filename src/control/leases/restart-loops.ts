@@ -1,6 +1,7 @@
 import { isServing } from '../../../placement/model/index.ts';
 import type { AssignmentRow, BrokerRow, Change, StateView } from '../../state/index.ts';
 import { leaseEndMs } from './liveness.ts';
+import type { LeaseRecord } from './long-leases.ts';
 import type { BrokerTimings } from './timings.ts';
 
 interface Unserved {
@@ -16,13 +17,13 @@ interface Unserved {
  * shard needs to end before another copy leads.
  */
 export class RestartLoops {
-  readonly #state: Pick<StateView, 'longLeasesUntilMs'>;
+  readonly #state: LeaseRecord;
   readonly #timings: BrokerTimings;
   readonly #shards = new Map<string, Unserved>();
   /** The broker row that the current entry has replaced by a new incarnation, with that entry's revision. */
   #replaced: { readonly row: BrokerRow; readonly revision: number } | null = null;
 
-  constructor(state: Pick<StateView, 'longLeasesUntilMs'>, timings: BrokerTimings) {
+  constructor(state: LeaseRecord, timings: BrokerTimings) {
     this.#state = state;
     this.#timings = timings;
   }

@@ -1,4 +1,5 @@
 import type { Change, StateView } from '../../state/index.ts';
+import { Doubles } from './doubles.ts';
 import { PendingRegistrations } from './pending-registrations.ts';
 import { RefusedBrokers } from './refused-brokers.ts';
 
@@ -6,6 +7,7 @@ import { RefusedBrokers } from './refused-brokers.ts';
 export class BrokersInTransition {
   readonly pending = new PendingRegistrations();
   readonly refused: RefusedBrokers;
+  readonly doubles: Doubles;
   /**
    * The brokers that will leave once no assignment names them, each with the incarnation that asked to leave.
    */
@@ -13,6 +15,7 @@ export class BrokersInTransition {
 
   constructor(state: StateView, nowMs: () => number) {
     this.refused = new RefusedBrokers(state, nowMs);
+    this.doubles = new Doubles(nowMs);
   }
 
   note(change: Change): void {

@@ -31,6 +31,7 @@ export async function register(
   params: RegisterParams,
 ): Promise<RegisterAnswer> {
   const { broker } = params;
+  leaderTerm.leases.leaseless.assertHeard(broker.id, params.leaseless);
   checkRestoreAllows(leaderTerm, state, timings, params);
   if (findBreak(state, params) !== null) await refuseUnknown(leaderTerm, state, params);
 
@@ -107,6 +108,7 @@ function checkIdIsFree(
   if (!liveness.sessionLives(known)) return;
   const store = storeOf(known, broker);
   if (store === 'same') return;
+  leaderTerm.registrations.doubles.refused(broker);
   const which = store === 'other' ? 'another store' : 'a newer copy of this store';
   throw new EvenkeelError(
     'broker_connected',
@@ -304,7 +306,10 @@ async function adoptPending(
 /** Opens a session of a registered broker, and returns what the broker needs to know. */
 function openSession(
   leaderTerm: LeaderTerm,
-  { row, params: { nonExclusive, process } }: { readonly row: BrokerRow; readonly params: RegisterParams },
+  {
+    row,
+    params: { nonExclusive, process, leaseless },
+  }: { readonly row: BrokerRow; readonly params: RegisterParams },
   timings: BrokerTimings,
   { revision, origin }: Pick<StateView, 'revision' | 'origin'>,
 ): RegisterAnswer {
@@ -315,6 +320,7 @@ function openSession(
   };
   leaderTerm.registrations.refused.forget(row.id);
   leaderTerm.leases.liveness.heard(row.id, row.incarnation, session);
+  leaderTerm.leases.leaseless.note(row.id, leaseless);
   const { heartbeatMs, leaseMs, expiryMs, marginMs } = timings;
   return {
     incarnation: row.incarnation,

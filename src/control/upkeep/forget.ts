@@ -21,12 +21,12 @@ export const MAX_FORGOTTEN_AT_ONCE = 64;
  * @returns at most `MAX_FORGOTTEN_AT_ONCE` rows, in no order
  */
 export function brokersToForget(
-  state: Pick<StateView, 'brokers' | 'copies'> & Partial<Pick<StateView, 'origin'>>,
+  state: Pick<StateView, 'brokers' | 'copies'> & Partial<Pick<StateView, 'origin' | 'longestLeaseMs'>>,
   nowMs: number,
   timings: BrokerTimings,
 ): readonly BrokerRow[] {
   const isCrowded = state.brokers.size > CROWDED_BROKERS;
-  const afterMs = isCrowded ? longestSilenceUntilFreeMs(timings) : FORGET_BROKER_AFTER_MS;
+  const afterMs = isCrowded ? longestSilenceUntilFreeMs(timings, state) : FORGET_BROKER_AFTER_MS;
   const found: BrokerRow[] = [];
   for (const row of state.brokers.values()) {
     if (found.length === MAX_FORGOTTEN_AT_ONCE) break;

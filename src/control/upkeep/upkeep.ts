@@ -5,6 +5,7 @@ import {
   policyInForce,
 } from '../../../placement/model/index.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
+import { unawaited } from '../../platform/unawaited.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { proofAfterClose, type LeaseOver } from '../leases/proofs-of-death.ts';
 import { longLeasesEntry } from '../leases/long-leases.ts';
@@ -80,13 +81,16 @@ export class BrokerUpkeep {
   }
 
   #tick(): void {
-    const { liveness } = this.#leaderTerm.leases;
+    const { liveness, longest, leaseless } = this.#leaderTerm.leases;
     const { leaving } = this.#leaderTerm.registrations;
     const { state } = this.#options.node;
     const lacksCpu = this.#options.lacksCpu?.() === true;
     if (lacksCpu && this.#options.longLeases !== false) this.#allowLongLeases();
     const nowMs = this.#leaderTerm.nowMs();
     liveness.tick({ areNodesSlow: lacksCpu || nowMs < state.longLeasesUntilMs });
+    if (longest.mayLower) unawaited(longest.record());
+    if (leaseless.tick()) this.#leaderTerm.passes.wake();
+    this.#leaderTerm.noteMembers();
     this.#declareSilent();
     this.#endLongShutdowns();
     this.#judgeLinks();

@@ -54,6 +54,7 @@ export class Containment {
   #mayLeave: ReadonlySet<string> = new Set();
   #keyLoadRuling: NonNullable<Judgement['loads']> = { cannotLoad: [], halted: [] };
   #cannotSave: readonly ServiceRelease[] = [];
+  #neverReached: readonly string[] = [];
   #dueAtMs = 0;
 
   constructor(term: Term, { node: { state }, log }: ControlOptions) {
@@ -69,7 +70,7 @@ export class Containment {
    * Returns the planner's reports about failing workers. A shard counts as a suspect only from its second
    * crash; after one crash it fails over as usual.
    */
-  forPlanner(): Pick<Reports, 'mayLeave' | 'suspects' | 'cannotLoad'> {
+  forPlanner(): Pick<Reports, 'mayLeave' | 'suspects' | 'cannotLoad' | 'neverReached'> {
     if (!this.#isOn) return {};
     const repeated = [...this.#suspects.values()].filter(({ crashes }) => crashes > 1);
     const cannotLoad = new Map<string, string[]>();
@@ -79,6 +80,7 @@ export class Containment {
       mayLeave: this.#mayLeave,
       suspects: new Map(repeated.map((each) => [each.shard, each])),
       cannotLoad,
+      ...(this.#neverReached.length > 0 && { neverReached: new Set(this.#neverReached) }),
     };
   }
 
@@ -134,6 +136,7 @@ export class Containment {
       kind: 'tick',
       unserved,
       traffic: this.traffic.list(nowMs),
+      reach: this.traffic.listReach(nowMs),
       keyLoads: this.keyLoads.list(),
       stuckSaves: this.#term.reports.unsaved.listStuck(),
       isProposing: this.#proposals.isBusy,
@@ -159,8 +162,12 @@ export class Containment {
       mayLeave = before,
       loads = this.#keyLoadRuling,
       cannotSave = this.#cannotSave,
+      neverReached = this.#neverReached,
     } = judgement;
-    const hasMoreToMove = loads.cannotLoad.length > this.#keyLoadRuling.cannotLoad.length;
+    const hasMoreToMove =
+      loads.cannotLoad.length > this.#keyLoadRuling.cannotLoad.length ||
+      neverReached.some((id) => !this.#neverReached.includes(id));
+    this.#neverReached = neverReached;
     this.#keyLoadRuling = loads;
     this.#cannotSave = cannotSave;
     for (const shard of [...cleared, ...suspected.map((each) => each.shard)]) this.#suspects.delete(shard);

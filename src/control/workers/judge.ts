@@ -13,13 +13,16 @@ import { judgeKeyLoads, type KeyLoadRuling } from './rules/failing-key-loads.ts'
 import { judgeRollouts } from './rules/halted-rollouts.ts';
 import { judgeHandlers } from './rules/handler-failures.ts';
 import { judgeTrials } from './rules/idle-trials.ts';
+import { judgeReach } from './rules/never-reached.ts';
 import { planRetries } from './rules/parked-retries.ts';
 import { expiredSuspects, judgeCrash, judgeResumption } from './rules/parking.ts';
+import type { Reach } from './traffic.ts';
 
 interface Tick {
   readonly kind: 'tick';
   readonly unserved: readonly Pick<Unserved, 'shard' | 'cause' | 'sinceMs'>[];
   readonly traffic: readonly WorkerTraffic[];
+  readonly reach?: readonly Reach[];
   readonly keyLoads?: readonly WorkerKeyLoads[];
   readonly stuckSaves?: readonly StuckSaves[];
   /** Whether an earlier command is still in flight. */
@@ -45,6 +48,8 @@ export interface Judgement extends Ruling {
   readonly loads?: Pick<KeyLoadRuling, 'cannotLoad' | 'halted'>;
   /** The releases that are halted because they cannot save keys. Only a tick sets this field. */
   readonly cannotSave?: readonly ServiceRelease[];
+  /** The workers whose shards should leave, because nobody has ever reached them. Only a tick sets this field. */
+  readonly neverReached?: readonly string[];
 }
 
 /**
@@ -74,7 +79,7 @@ export function findOccasion(change: Change): Occasion | null {
 function judgeTick(
   facts: Facts,
   incidents: readonly Incident[],
-  { unserved, traffic, keyLoads = [], stuckSaves = [], isProposing }: Tick,
+  { unserved, traffic, reach = [], keyLoads = [], stuckSaves = [], isProposing }: Tick,
 ): Judgement {
   const loads = judgeKeyLoads(facts, ofKind(incidents, 'outdone'), keyLoads);
   const cannotSave = releasesThatCannotSave(stuckSaves, facts.state.brokers);
@@ -82,7 +87,8 @@ function judgeTick(
   const rollouts = judgeRollouts(facts, ofKind(incidents, 'halt'), traffic, byKeys);
   const handlers = judgeHandlers(facts, incidents, unserved);
   const trials = judgeTrials(facts, ofKind(incidents, 'idleTrial'));
-  const dampings = [...rollouts.commands, ...handlers.commands, ...loads.commands];
+  const { neverReached, commands } = judgeReach(facts, reach, ofKind(rollouts.incidents, 'halt'));
+  const dampings = [...rollouts.commands, ...handlers.commands, ...loads.commands, ...commands];
   const parked = unserved.filter(({ cause }) => cause === 'parked').map(({ shard }) => shard);
   // Try no parked shard while a command is in flight. The state does not show that command yet, so the same
   // step could be taken on a second worker.
@@ -92,6 +98,7 @@ function judgeTick(
     mayLeave: handlers.mayLeave,
     loads,
     cannotSave,
+    neverReached,
     incidents: [
       ...[rollouts, handlers, trials, loads].flatMap((ruling) => ruling.incidents),
       ...ofKind(incidents, 'crashes'),

@@ -18,6 +18,24 @@ interface Tally {
   requests: { ended: number; failed: number; atMs: number } | null;
   /** The hops to this worker that have failed since a hop last arrived. */
   hops: { failed: number; sinceMs: number; atMs: number } | null;
+  /** Whether the worker says that it has never received a hop. */
+  neverReached?: boolean;
+  /** Whether the worker has been unreachable at some time, and has never been reached. */
+  isMissed?: boolean;
+}
+
+/** What is known about the way to one running worker. */
+export interface Reach {
+  readonly broker: string;
+  /**
+   * - `reached`: it has received a hop, and is not unreachable now.
+   * - `untried`: it has received none, and nothing shows that they fail.
+   * - `lost`: it has received a hop once, and is unreachable now.
+   * - `missed`: it has received none, although other workers have tried.
+   */
+  readonly state: 'reached' | 'untried' | 'lost' | 'missed';
+  /** When a hop to it last failed, cluster time in ms. */
+  readonly failedAtMs: number;
 }
 
 /** Adds up the requests and hops that workers report in their heartbeats. */
@@ -37,6 +55,8 @@ export class Traffic {
     this.#tallies.set(broker, tally);
     tally.heardAtMs = nowMs;
     if (requests.receivedHops > 0) tally.hops = null;
+    tally.neverReached = requests.neverReached === true;
+    tally.isMissed = tally.neverReached && (tally.isMissed === true || isUnreachable(tally, nowMs));
     if (requests.ended > 0) {
       const before = recent(tally.requests, nowMs) ?? { ended: 0, failed: 0 };
       const kept = Math.min(1, Math.max(0, RECENT_REQUESTS - requests.ended) / Math.max(1, before.ended));
@@ -52,15 +72,33 @@ export class Traffic {
       const row = this.#state.brokers.get(broker);
       if (row?.incarnation !== tally.incarnation || !isServing(row) || row.shutdown !== undefined) return [];
       const { ended = 0, failed = 0 } = recent(tally.requests, nowMs) ?? {};
-      const hops = recent(tally.hops, nowMs);
-      // The worker must also have sent heartbeats during the failures. Hops to a dead worker fail too, but
-      // that is a crash, and not a fault of the release.
-      const isUnreachable =
-        hops !== null &&
-        hops.failed >= UNREACHABLE_HOPS &&
-        Math.min(hops.atMs, tally.heardAtMs) - hops.sinceMs >= TIMES.unreachableMs;
-      if (ended === 0 && !isUnreachable) return [];
-      return { broker, requests: Math.round(ended), failed: Math.round(failed), isUnreachable };
+      const isCut = isUnreachable(tally, nowMs);
+      const missed = tally.isMissed === true && { wasNeverReached: true as const };
+      if (ended === 0 && !isCut && !missed) return [];
+      return {
+        broker,
+        requests: Math.round(ended),
+        failed: Math.round(failed),
+        isUnreachable: isCut,
+        ...missed,
+      };
+    });
+  }
+
+  /** Returns the reach of every worker that reports counts. The list is empty unless some worker is `missed`. */
+  listReach(nowMs: number): Reach[] {
+    if (![...this.#tallies.values()].some(({ isMissed }) => isMissed)) return [];
+    return [...this.#tallies].flatMap(([broker, tally]): Reach[] => {
+      if (this.#state.brokers.get(broker)?.incarnation !== tally.incarnation) return [];
+      const ifReached = isUnreachable(tally, nowMs) ? 'lost' : 'reached';
+      const ifNever = tally.isMissed === true ? 'missed' : 'untried';
+      return [
+        {
+          broker,
+          state: tally.neverReached === true ? ifNever : ifReached,
+          failedAtMs: tally.hops?.atMs ?? -Infinity,
+        },
+      ];
     });
   }
 
@@ -84,6 +122,19 @@ export class Traffic {
     const tally = this.#tallies.get(id);
     return tally?.incarnation === incarnation ? tally : undefined;
   }
+}
+
+/**
+ * The worker must also have sent heartbeats during the failures. Hops to a dead worker fail too, but that is a crash, and
+ * not a fault of the release.
+ */
+function isUnreachable(tally: Tally, nowMs: number): boolean {
+  const hops = recent(tally.hops, nowMs);
+  return (
+    hops !== null &&
+    hops.failed >= UNREACHABLE_HOPS &&
+    Math.min(hops.atMs, tally.heardAtMs) - hops.sinceMs >= TIMES.unreachableMs
+  );
 }
 
 function recent<T extends { readonly atMs: number }>(counts: T | null, nowMs: number): T | null {

@@ -48,7 +48,7 @@ function remembered<T extends object>(toCanonical: (value: T) => Plain): (value:
 }
 
 type Nested = 'policy' | 'layout' | 'events';
-type Optional = 'stops' | 'origin' | 'clusterVersion' | 'longLeasesUntilMs';
+type Optional = 'stops' | 'origin' | 'clusterVersion' | 'longLeasesUntilMs' | 'longestLeaseMs';
 
 /** Returns the state's header with its nested values in canonical form. */
 export function canonicalHeader<Header extends Pick<StateView, Nested | Optional>>({
@@ -59,6 +59,7 @@ export function canonicalHeader<Header extends Pick<StateView, Nested | Optional
   origin,
   clusterVersion,
   longLeasesUntilMs,
+  longestLeaseMs,
   ...rest
 }: Header): Omit<Header, Nested | Optional> & Record<Nested, Plain> {
   return {
@@ -70,6 +71,7 @@ export function canonicalHeader<Header extends Pick<StateView, Nested | Optional
     ...(Object.keys(origin).length > 0 && { origin: canonicalValue(origin) }),
     ...(hasFeature({ clusterVersion }, 'storedVersion') && { clusterVersion }),
     ...(longLeasesUntilMs > 0 && { longLeasesUntilMs }),
+    ...(longestLeaseMs > 0 && { longestLeaseMs }),
   };
 }
 

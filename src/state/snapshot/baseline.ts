@@ -50,6 +50,7 @@ function withoutLaterFields({ header, ...rows }: Captured): Captured {
       layout: null,
       events: [],
       longLeasesUntilMs: 0,
+      longestLeaseMs: 0,
     },
     brokers: rows.brokers.map(asOf(BASELINE, brokerRowFields)),
     resources: rows.resources.map(asOf(BASELINE, resourceRowFields)),

@@ -150,6 +150,7 @@ function readHeader(f: Fields): Header {
     origin: f.has('origin') ? f.read('origin', readOrigin) : {},
     clusterVersion: f.has('clusterVersion') ? f.integer('clusterVersion') : FIRST_CLUSTER_VERSION,
     longLeasesUntilMs: f.has('longLeasesUntilMs') ? f.integer('longLeasesUntilMs') : 0,
+    longestLeaseMs: f.has('longestLeaseMs') ? f.integer('longestLeaseMs') : 0,
     hashAt: { index: hashAt.integer('index'), hash: hashAt.string('hash') },
   };
   hashAt.end();

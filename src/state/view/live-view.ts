@@ -17,6 +17,7 @@ const FIELDS = [
   'origin',
   'clusterVersion',
   'longLeasesUntilMs',
+  'longestLeaseMs',
   'stops',
   'events',
   'firstRegisteredAtMs',

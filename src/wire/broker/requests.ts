@@ -212,6 +212,7 @@ function readRegister(f: Fields): BrokerRequest {
     ...readProcessToken(f, 'predecessor'),
     ...(optional(f, 'revivable', boolean) === true && { revivable: true }),
     ...(optional(f, 'trials', boolean) === true && { trials: true }),
+    ...(optional(f, 'leaseless', boolean) === true && { leaseless: true }),
     broker: readBroker(map(f, 'broker')),
   };
 }
@@ -273,6 +274,7 @@ function readHeartbeat(f: Fields): BrokerRequest {
     ...(optional(f, 'checking', boolean) === true && { checking: true }),
     ...readCertificate(f),
     ...readLinks(f),
+    ...(optional(f, 'leaseless', boolean) === true && { leaseless: true }),
     ...(stalledMs !== null && { stalledMs }),
   };
 }
@@ -360,6 +362,7 @@ function readRequestCounts(f: Fields): Pick<HeartbeatParams, 'requests'> {
       ended: integer(counts, 'ended'),
       failed: integer(counts, 'failed'),
       receivedHops: integer(counts, 'receivedHops'),
+      ...(optional(counts, 'neverReached', boolean) === true && { neverReached: true }),
       ...(failedHops.length > 0 && { failedHops }),
     },
   };

@@ -14,6 +14,7 @@ import {
   type AnswerOf,
   type BrokerServices,
   type ControlNode,
+  type HeartbeatAnswer,
   type ParamsOf,
   type SessionParams,
 } from '../../node/index.ts';
@@ -35,6 +36,9 @@ import { resolve } from './resolve.ts';
 import type { SharedPushes } from './shared-pushes.ts';
 import { BrokerWatch } from './watch.ts';
 import { checkWorker, isNeeded } from './workers.ts';
+
+/** A node whose log stands still closes a broker's connection at this heartbeat. */
+const BEATS_BEFORE_SENT_AWAY = 3;
 
 /** The most requests of one connection without a response. Heartbeats have a limit of their own. */
 export const MAX_REQUESTS_IN_FLIGHT = 64;
@@ -81,6 +85,7 @@ export class BrokerSession {
   #lastWatchId = 0;
   #inFlight = 0;
   #heartbeatsInFlight = 0;
+  #beatsLeftBehind = 0;
   /** The broker's identity, once it has registered. */
   #self: SessionParams | null = null;
   #heartbeatMs = 0;
@@ -188,7 +193,10 @@ export class BrokerSession {
       case 'register':
         return this.#register({ ...request, ...(isLimited(authorization) && { isLimited: true }) });
       case 'heartbeat':
-        return reported(this.#heartbeat(request), (ending) => node.activity.emit('heartbeat', ending));
+        return reported(
+          this.#heartbeat(request).then((answer) => this.#heed(answer)),
+          (ending) => node.activity.emit('heartbeat', ending),
+        );
       case 'report':
       case 'confirm':
       case 'leave': {
@@ -251,10 +259,22 @@ export class BrokerSession {
   }
 
   /**
+   * Sends the broker to another node if this one's log stands still, because its watch would show no failover. A broker
+   * that knows no other node keeps its lease, since it comes back at once and is sent away only now and then.
+   */
+  #heed({ leftBehind, ...answer }: HeartbeatAnswer): BrokerAnswers['heartbeat'] {
+    this.#beatsLeftBehind =
+      leftBehind?.includes(this.#host.node.nodeId) === true ? this.#beatsLeftBehind + 1 : 0;
+    if (this.#beatsLeftBehind >= BEATS_BEFORE_SENT_AWAY)
+      this.close(CLOSE.tryLater, "this node's log stands still: connect to another");
+    return answer;
+  }
+
+  /**
    * Forwards a heartbeat to the Raft leader. A broker's first heartbeat is not batched, because the broker
    * may have no lease until it is answered. Neither is one that reports trouble.
    */
-  #heartbeat({ type: _type, ...fields }: Request<'heartbeat'>): Promise<BrokerAnswers['heartbeat']> {
+  #heartbeat({ type: _type, ...fields }: Request<'heartbeat'>): Promise<HeartbeatAnswer> {
     const params = { ...fields, ...this.#requireSession(fields.incarnation) };
     const isFirst = !this.#hasBeaten;
     this.#hasBeaten = true;

@@ -40,6 +40,12 @@ it.each(seeds(10))('a shard has one owner however its workers die, in seed %i', 
   expect(result.virtualMs).toBeGreaterThan(60_000);
 });
 
+it.each(seeds(10))('a shard has one owner whatever timings the nodes have, in seed %i', async (seed) => {
+  const result = await runPlan(drawPlan(seed, { brokers: true, only: ['unequalNodes'] }), SERVER_TARGET);
+  expect(result.failure).toBeNull();
+  expect(result.virtualMs).toBeGreaterThan(60_000);
+});
+
 it.each(seeds(40))('a service loses no change whatever its store does, in seed %i', async (seed) => {
   const result = await runPlan(drawPlan(seed, { brokers: true, only: ['storeTroubles'] }), SERVER_TARGET);
   expect(result.failure).toBeNull();

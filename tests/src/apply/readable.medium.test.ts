@@ -94,6 +94,7 @@ describe('after random commands the state', () => {
           { type: 'noteRefusal', broker: 'late4', storeId: null, refusal },
           { type: 'dismissRecords', broker: 'late3' },
           { type: 'allowLongLeases', untilMs: 90_000 },
+          { type: 'setLongestLease', ms: 4_545 },
         ] as const)
           if (h.do(command).ok) accepted.add(command.type);
         const kept = { copies: 1, records: 2, shards: ['stream:s/0'] };

@@ -77,6 +77,11 @@ function statusText(
       : []),
     '',
     table(MEMBER_COLUMNS, members, wide),
+    ...members.flatMap(({ id, stillForMs }) =>
+      stillForMs === undefined
+        ? []
+        : paint('bad', `the log of ${id} has stood still for ${Math.round(stillForMs / 1_000)} s`),
+    ),
     ...applicants.map((each) => applicantText(each, leaderId)),
   ].join('\n');
 }

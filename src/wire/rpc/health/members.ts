@@ -75,7 +75,7 @@ function leaderCheck(node: ControlNode, members: readonly MemberRow[]): Finding 
   if (reached < needed) {
     const detail =
       `${leaderId === null ? noLeader : 'no quorum'}: ${node.nodeId} reaches ${reached} of ${voters.length} voters, and a quorum is ${needed}; ` +
-      'start or reconnect the others with their data directories; if those are lost, make a new quorum';
+      'if the others run, ask one of them; otherwise start or reconnect them with their data directories; if those are lost, make a new quorum';
     return {
       name,
       ok: false,
@@ -103,20 +103,32 @@ function membersCheck(
     return hasQuorum ? 'is still catching up' : 'waits for a Raft leader';
   };
   const lacking = members.filter(({ ready }) => !ready);
-  const detail =
-    lacking.length === 0
-      ? 'every member is ready'
-      : lacking
-          .map(({ id, address, role }) =>
-            role === 'unreachable'
-              ? `${id} cannot be reached at ${address}; start it or check the network`
-              : `${id} ${whyNotReady(id)}`,
-          )
-          .join('; ');
-  const facts = lacking.map(({ id: member, address, role }) =>
-    fact(role === 'unreachable' ? 'member_unreachable' : 'member_not_ready', { member, address }),
+  const still = members.flatMap(({ id, stillForMs }) =>
+    stillForMs === undefined ? [] : { member: id, forMs: stillForMs },
   );
-  return { name: 'members', ok: lacking.length === 0, detail, facts };
+  const lines = [
+    ...lacking.map(({ id, address, role }) =>
+      role === 'unreachable'
+        ? `${id} cannot be reached at ${address}; start it or check the network`
+        : `${id} ${whyNotReady(id)}`,
+    ),
+    ...still.map(
+      ({ member, forMs }) =>
+        `the log of ${member} has stood still for ${durationText(forMs)}; check its disk, and the MTU and speed of its link to the Raft leader`,
+    ),
+  ];
+  const facts = [
+    ...lacking.map(({ id: member, address, role }) =>
+      fact(role === 'unreachable' ? 'member_unreachable' : 'member_not_ready', { member, address }),
+    ),
+    ...still.map((each) => fact('log_stands_still', each)),
+  ];
+  return {
+    name: 'members',
+    ok: lines.length === 0,
+    detail: lines.join('; ') || 'every member is ready',
+    facts,
+  };
 }
 
 /** Adds to a finding that it is unknown for the members that have not answered. */

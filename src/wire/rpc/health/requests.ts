@@ -16,7 +16,7 @@ import type { Finding } from './table.ts';
 export function requestChecks({ state, observed }: Observed): Finding[] {
   const traffic = observed?.traffic ?? [];
   const unreachable = traffic
-    .filter(({ isUnreachable }) => isUnreachable)
+    .filter(({ isUnreachable, wasNeverReached }) => isUnreachable || wasNeverReached)
     .map(({ broker }) => broker)
     .sort(compareStrings);
   const releases = failingReleases(state.brokers.values(), traffic);

@@ -135,8 +135,12 @@ function leadersCheck(counts: readonly CauseCount[], state: Rows): Finding {
 
 function workersCheck({ state, observed }: Observed, counts: readonly CauseCount[]): Finding {
   const errors = new Map(observed?.reports.map(({ broker, lastError }) => [broker, lastError]));
+  // The check `requests` names the workers that back off because nobody has reached them.
+  const missed = new Set(
+    observed?.traffic?.flatMap(({ broker, wasNeverReached }) => (wasNeverReached ? broker : [])),
+  );
   const sick = [...state.brokers.values()]
-    .filter((row) => isServing(row) && hasFailingHandlers(row))
+    .filter((row) => isServing(row) && hasFailingHandlers(row) && !missed.has(row.id))
     .map(({ id }) => ({ broker: id, error: errors.get(id) ?? null }))
     .sort((a, b) => compareStrings(a.broker, b.broker));
   const failing = counts.filter(({ cause }) => cause === 'handler_fails');

@@ -73,6 +73,10 @@ export const concernsSchema = z.object({
     longest: z.object({ shard: z.string(), forMs: z.number() }).nullable(),
   }),
   unheard: z.array(z.object({ broker: z.string(), forMs: z.number() })),
+  leaseless: z.array(z.object({ broker: z.string(), forMs: z.number() })).exactOptional(),
+  doubles: z
+    .array(z.object({ broker: z.string(), address: z.string().nullable(), forMs: z.number() }))
+    .exactOptional(),
   spared: z.array(z.object({ broker: z.string(), why: z.string() })).exactOptional(),
   downAfterMs: z.number(),
   waitingToStop: z.array(z.string()).exactOptional(),
@@ -213,6 +217,11 @@ function brokersCheck(state: StateView, concerns: Concerns | null, due: readonly
       (isStuck ? ' (but no broker could make a new copy now)' : '')
     );
   });
+  const leaseless = concerns?.leaseless ?? [];
+  for (const { broker, forMs } of leaseless)
+    lines.unshift(
+      `${broker} reaches the nodes, but has got no lease for ${durationText(forMs)}, so it serves nothing: check the MTU of its link to the nodes`,
+    );
   for (const { broker, forMs } of concerns?.unheard ?? []) {
     const leftMs = Math.max(0, (concerns?.downAfterMs ?? 0) - forMs);
     lines.push(
@@ -224,6 +233,7 @@ function brokersCheck(state: StateView, concerns: Concerns | null, due: readonly
     return { name: 'brokers', ok: true, detail: `no broker with copies is missing${others}` };
   }
   const facts = [
+    ...leaseless.map((each) => fact('broker_without_lease', each)),
     ...needed.map(({ id }) => fact('broker_gone', { broker: id, copies: state.copies.get(id) })),
     ...(concerns?.unheard ?? []).map(({ broker, forMs }) =>
       fact('broker_silent', { broker, forMs: Math.round(forMs) }),

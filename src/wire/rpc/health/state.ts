@@ -11,6 +11,7 @@ import {
 import { addressChecks } from './addresses.ts';
 import { crashChecks } from './crashes.ts';
 import { loadChecks } from './load.ts';
+import { nameChecks } from './names.ts';
 import { requestChecks } from './requests.ts';
 import { rulesChecks, zoneChecks } from './rules.ts';
 import { concernsSchema, shardChecks } from './shards.ts';
@@ -28,6 +29,7 @@ export async function stateChecks(
   return [
     ...(await shardChecks(conditions, clock, concerns)),
     ...addressChecks(conditions),
+    ...nameChecks(state, typeof concerns === 'string' ? [] : concerns.doubles),
     ...crashChecks(conditions),
     ...requestChecks(conditions),
     ...zoneChecks(await findZoneBreaches(state, clock), await countZoneFigures(state, clock)),

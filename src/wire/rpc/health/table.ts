@@ -38,6 +38,7 @@ export const CHECKS = {
   directories: { severity: 'risk', guide: 'backup', command: STATUS },
   disks: { severity: 'risk', guide: 'deploy', command: STATUS },
   cpu: { severity: 'risk', guide: 'deploy', command: STATUS },
+  configuration: { severity: 'risk', guide: 'deploy', command: STATUS },
   clocks: { severity: 'risk', guide: 'deploy', command: STATUS },
   hashes: { severity: 'risk', guide: 'troubleshooting', command: STATUS },
   stateSize: { severity: 'risk', guide: 'troubleshooting', command: STATUS },
@@ -56,6 +57,7 @@ export const CHECKS = {
   // These checks are about the brokers.
   brokers: { severity: 'risk', guide: 'brokers', command: BROKERS },
   links: { severity: 'risk', guide: 'troubleshooting', command: BROKERS },
+  names: { severity: 'risk', guide: 'troubleshooting', command: BROKERS },
   evicted: { severity: 'risk', guide: 'brokers', command: BROKERS },
   unresponsive: { severity: 'outage', guide: 'brokers', command: BROKERS },
   workers: { severity: 'risk', guide: 'workers', command: BROKERS },

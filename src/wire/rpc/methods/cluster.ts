@@ -31,6 +31,7 @@ const nodeStatus = z.object({
   hashAt,
   ready: z.boolean(),
   version: z.string().nullable().default(null),
+  standingStill: z.array(z.object({ member: z.string(), forMs: z.number() })).exactOptional(),
 }) satisfies z.ZodType<NodeStatus>;
 
 const memberRow = z.object({
@@ -47,6 +48,9 @@ const memberRow = z.object({
   hashAt: hashAt.nullable().describe('compares members while writes continue'),
   ready: z.boolean().describe('whether it knows a leader and has caught up'),
   version: z.string().nullable().describe('the release of evenkeel that it runs'),
+  stillForMs: counterSchema
+    .exactOptional()
+    .describe('for how long its log has stood still, if it replies but gets no entries'),
 });
 export type MemberRow = z.output<typeof memberRow>;
 
@@ -79,25 +83,42 @@ export function serveNodeStatus(node: ControlNode): void {
 
 function ownStatus(node: ControlNode): NodeStatus {
   const { role, term, commitIndex, ready } = node.raftStatus();
+  const standingStill = node.standingStill?.() ?? [];
   const { appliedIndex, stateHash, hashAt: at } = node.state;
-  return { role, term, commitIndex, appliedIndex, stateHash, hashAt: at, ready, version: VERSION };
+  return {
+    role,
+    term,
+    commitIndex,
+    appliedIndex,
+    stateHash,
+    hashAt: at,
+    ready,
+    version: VERSION,
+    ...(standingStill.length > 0 && { standingStill }),
+  };
 }
 
 export async function askMembers(context: RpcContext): Promise<MemberRow[]> {
   const { node } = context;
   const timeoutMs = Math.min(MEMBER_TIMEOUT_MS, context.remainingMs());
+  const stillForMs = new Map<string, number>();
   const rows = node.raftStatus().members.map(async ({ id, address, voter }): Promise<MemberRow> => {
     try {
       const answer =
         id === node.nodeId ? ownStatus(node) : await node.askMember(id, 'node.status', {}, timeoutMs);
-      return { id, address, voter, ...nodeStatus.parse(answer) };
+      const { standingStill = [], ...status } = nodeStatus.parse(answer);
+      for (const { member, forMs } of standingStill) stillForMs.set(member, forMs);
+      return { id, address, voter, ...status };
     } catch (error) {
       if (!(error instanceof EvenkeelError)) throw error;
       const unknown = { term: null, commitIndex: null, appliedIndex: null, stateHash: null, hashAt: null };
       return { id, address, role: 'unreachable', voter, ...unknown, ready: false, version: null };
     }
   });
-  return Promise.all(rows);
+  return (await Promise.all(rows)).map((row) => {
+    const forMs = stillForMs.get(row.id);
+    return forMs === undefined ? row : { ...row, stillForMs: forMs };
+  });
 }
 
 /** Returns the leader's view of placement. Without a leader it comes from this node's state, with `level` unknown. */

@@ -5,6 +5,7 @@ import { conditionsNow } from '../leader-hint.ts';
 import { askMembers, MEMBER_TIMEOUT_MS } from './cluster.ts';
 import { certificateChecks } from '../health/certificates.ts';
 import { clockChecks } from '../health/clocks.ts';
+import { configurationChecks } from '../health/configuration.ts';
 import { cpuChecks } from '../health/cpu.ts';
 import { fact } from '../health/facts.ts';
 import { historyChecks } from '../health/history.ts';
@@ -68,11 +69,12 @@ async function clusterChecks(context: RpcContext): Promise<Finding[]> {
   const { node } = context;
   const timeoutMs = Math.min(MEMBER_TIMEOUT_MS, context.remainingMs());
   const ofLeader = askConcerns(node, timeoutMs);
-  const [members, disks, cpu, twins, certificates, history, versions, concerns, conditions] =
+  const [members, disks, cpu, configuration, twins, certificates, history, versions, concerns, conditions] =
     await Promise.all([
       askMembers(context),
       askDisks(node, timeoutMs),
       cpuChecks(node, timeoutMs),
+      configurationChecks(node, timeoutMs),
       twinChecks(node, timeoutMs),
       certificateChecks(node, timeoutMs, ofLeader),
       historyChecks(node, timeoutMs),
@@ -85,6 +87,7 @@ async function clusterChecks(context: RpcContext): Promise<Finding[]> {
   return [
     ...ofMembers,
     ...cpu,
+    ...configuration,
     ...clockChecks(node.wallClocks(), node.nodeId),
     ...twins,
     ...certificates,

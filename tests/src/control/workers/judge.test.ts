@@ -20,6 +20,9 @@ interface Case {
   suspects?: Suspect[];
   crashes?: string;
   failsRequests?: string;
+  /** By worker: whether it has been reached. The default is `reached`. */
+  reach?: Record<string, string>;
+  failedAtMs?: number;
 }
 
 function outcomeOf({
@@ -29,6 +32,8 @@ function outcomeOf({
   suspects = [],
   crashes,
   failsRequests,
+  reach: reaches = {},
+  failedAtMs = NOW,
 }: Case): string[] {
   const hand = new HandState();
   const state = hand.view;
@@ -44,9 +49,10 @@ function outcomeOf({
   const traffic = failsRequests
     ? [{ broker: failsRequests, requests: 50, failed: 50, isUnreachable: false }]
     : [];
+  const reach = all.map(({ id }) => ({ broker: id, state: reaches[id] ?? 'reached', failedAtMs }));
   const occasion: Occasion = crashes
     ? { kind: 'crash', worker: state.brokers.get(crashes)!, atMs: NOW }
-    : { kind: 'tick', unserved, traffic, isProposing: false };
+    : { kind: 'tick', unserved, traffic, reach, isProposing: false };
   const facts = {
     state,
     nowMs: NOW,
@@ -55,7 +61,11 @@ function outcomeOf({
     isHeard: () => true,
     unservedBy: () => [],
   };
-  const { commands, mayLeave = [] } = judge(
+  const {
+    commands,
+    mayLeave = [],
+    neverReached = [],
+  } = judge(
     facts,
     { incidents: Object.freeze(incidents), suspects: new Map(suspects.map((each) => [each.shard, each])) },
     occasion,
@@ -70,6 +80,7 @@ function outcomeOf({
         .flat()
         .join(' '),
     ),
+    ...neverReached.map((id) => `empty ${id}`),
     ...Array.from(mayLeave, (shard) => `move ${shard.at(-1)}`),
   ];
 }
@@ -156,6 +167,27 @@ it.each<[string, Case, string[]]>([
     'a spare crashes',
     { workers: { c: trying }, crashes: 'c', suspects: [suspect(3, 4, 10_000)] },
     ['parkShard 3 20000', 'setMode c '],
+  ],
+  ['nobody has ever reached a worker', { reach: { a: 'missed' } }, ['judgeWorker a 30000']],
+  [
+    'that worker backs off',
+    {
+      reach: { a: 'missed' },
+      workers: { a: { damping: { untilMs: NOW + 1, reason: DAMPING_REASONS.failures } } },
+    },
+    ['empty a'],
+  ],
+  [
+    'its back-off is over, and no hop has failed since',
+    { reach: { a: 'missed' }, failedAtMs: NOW - 30_000 },
+    [],
+  ],
+  ['a worker was reached once', { reach: { a: 'lost' } }, []],
+  ['most workers are not reached', { reach: { a: 'missed', b: 'lost' } }, []],
+  [
+    'no worker is known to be reachable',
+    { reach: { a: 'missed', b: 'untried', c: 'untried', d: 'untried' } },
+    [],
   ],
   ['a parked shard is not due', { shards: [parked(NOW + 1)] }, []],
   ['it is due', { shards: [parked(NOW)] }, ['setMode b 40000']],
