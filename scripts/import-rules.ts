@@ -39,7 +39,7 @@ export const MAY_IMPORT: Readonly<Record<string, string>> = {
 export const MAY_IMPORT_TYPES: Readonly<Record<string, string>> = { client: 'wire' };
 
 /** The composition root joins the rooms and may import any. */
-const ROOT = ['main', 'program', 'serve', 'server', 'config', 'index'];
+const ROOT = ['main', 'program', 'serve', 'server', 'config', 'shared-settings', 'index'];
 
 /** The rooms in layers, the top one first: each room imports only from layers below its own. */
 export function layers(): string[][] {

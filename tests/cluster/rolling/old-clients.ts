@@ -71,10 +71,9 @@ export function testClientsOf(name: Release): void {
       // An earlier one reads only a part and would lose the parked shard, so it must refuse to restore.
       const readsWhole = releasesFrom('0.5.0').includes(name);
       const refusal = ERRORS[readsWhole ? 'newer_format' : 'limit_exceeded'].exit;
-      const knowsFormat = releasesFrom('0.8.0').includes(name);
-      await run('backup verify ~/one.backup', readsWhole && !knowsFormat ? refusal : 0);
-      await run('restore ~/one.backup --data-dir ~/by-old --force', knowsFormat ? 0 : refusal);
-      expect(readdirSync(path).includes('by-old')).toBe(knowsFormat);
+      await run('backup verify ~/one.backup', readsWhole ? refusal : 0);
+      await run('restore ~/one.backup --data-dir ~/by-old --force', refusal);
+      expect(readdirSync(path)).not.toContain('by-old');
       await cluster.cli('restore', join(path, 'one.backup'), '--data-dir', join(path, 'restored'), '--force');
       expect(readdirSync(path)).toContain('restored');
       const stored = readdirSync(join(path, 'backups'));
