@@ -20,7 +20,7 @@ import type {
 } from '../node/index.ts';
 import { ERRORS, EvenkeelError, notFound, type ErrorCode } from '../errors.ts';
 import { shardIdOf, type AssignmentRow, type StateView } from '../state/index.ts';
-import { shardLinkLines } from '../protocol/link-text.ts';
+import { shardLinkLines } from '../protocol/index.ts';
 import { adopt } from './adopt.ts';
 import { cancelAll } from './cancel-all.ts';
 import { observe } from './observations.ts';

@@ -6,3 +6,4 @@ export * from './request-counts.ts';
 export * from './keys.ts';
 export * from './links.ts';
 export { deadlineFor, DEFAULT_FAILOVER_MS } from './failover.ts';
+export { linkLines, shardLinkLines } from './link-text.ts';

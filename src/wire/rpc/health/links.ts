@@ -6,7 +6,7 @@ import { inSlices } from '../../../platform/slices.ts';
 import { counted } from '../../../platform/text/counted.ts';
 import { firstLines, firstOf } from '../../../platform/text/lists.ts';
 import type { AssignmentRow, StateView } from '../../../state/index.ts';
-import { linkLines } from '../../../protocol/link-text.ts';
+import { linkLines } from '../../../protocol/index.ts';
 import { fact } from './facts.ts';
 import type { Finding } from './table.ts';
 
