@@ -323,10 +323,7 @@ function startSurfaces(
   const startedAtMs = clock.now();
   node.serve('node.settings', async () => ({
     upForMs: Math.round(clock.now() - startedAtMs),
-    settings: sharedSettings(config, {
-      maxStateBytes: node.maxStateBytes,
-      adminVerifier: parts.access.adminVerifier?.(),
-    }),
+    settings: sharedSettings(config, node.maxStateBytes),
   }));
   // Raft and its sockets may use every turn of the event loop. All other sliced work takes turns, one slice
   // at a time.

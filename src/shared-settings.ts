@@ -7,12 +7,12 @@ import { DEFAULT_LOAD_WINDOW_MS } from './control/index.ts';
 /** Returns each setting as text, by its flag. Of a path, it says only whether one is given. */
 export function sharedSettings(
   { broker, raft, access = OPEN_ACCESS, tls }: ServeConfig,
-  running: { readonly maxStateBytes: number; readonly adminVerifier: string | undefined },
+  maxStateBytes: number,
 ): Record<string, string> {
   const { jwt } = access;
   const settings = {
     '--auth': access.mode,
-    '--admin-verifier-file': running.adminVerifier && fingerprint(running.adminVerifier),
+    '--admin-verifier-file': access.adminVerifierFile === null ? undefined : 'set',
     '--jwt-issuer': jwt?.issuer,
     '--jwt-audience': jwt?.audience,
     '--jwt-roles-claim': jwt?.rolesClaim,
@@ -36,7 +36,7 @@ export function sharedSettings(
     '--load-window-ms': broker.loadWindowMs ?? DEFAULT_LOAD_WINDOW_MS,
     '--election-timeout-ms': raft.electionTimeoutMs,
     '--raft-heartbeat-ms': raft.heartbeatMs,
-    '--max-state-bytes': running.maxStateBytes,
+    '--max-state-bytes': maxStateBytes,
     '--max-requests-per-second': access.requestsPerSecond,
   };
   return Object.fromEntries(

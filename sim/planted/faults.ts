@@ -312,9 +312,9 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     edits: [
       {
         file: 'src/control/leases/liveness.ts',
-        find: 'const enoughMs = silenceUntilFreeMs(this.#timings);',
+        find: 'const enoughMs = usualWaitMs(this.#timings, this.#record);',
         replace:
-          'if (contact.session === null) return true;\n    const enoughMs = silenceUntilFreeMs(this.#timings);',
+          'if (contact.session === null) return true;\n    const enoughMs = usualWaitMs(this.#timings, this.#record);',
       },
       {
         file: 'src/control/leases/liveness.ts',

@@ -28,8 +28,8 @@ import { isDurable } from './outages/unserved-shards.ts';
 import { toPlacementRow } from './placement-rows.ts';
 import { reportProgress, reportStatus } from './progress.ts';
 import type { LeaderTerm } from './leader-term.ts';
-import { failoverMsAt, restoreWaitMs } from './leases/long-leases.ts';
-import { silenceUntilFreeMs, type BrokerTimings } from './leases/timings.ts';
+import { failoverMsAt, restoreWaitMs, usualWaitMs } from './leases/long-leases.ts';
+import type { BrokerTimings } from './leases/timings.ts';
 
 /** The most broken links in an answer. */
 const MAX_BROKEN_LINKS = 2_000;
@@ -150,7 +150,7 @@ function concerns(leaderTerm: LeaderTerm, state: StateView, timings: BrokerTimin
     blocked: blocked(leaderTerm),
     stuck: stuck(leaderTerm, state),
     unheard,
-    downAfterMs: leaderTerm.leases.liveness.patience * silenceUntilFreeMs(timings),
+    downAfterMs: leaderTerm.leases.liveness.patience * usualWaitMs(timings, state),
   };
 }
 

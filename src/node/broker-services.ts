@@ -62,7 +62,7 @@ export interface RegisterParams {
   readonly revivable?: true;
   /** The worker reports when a shard works while its own row has `untried`. */
   readonly trials?: true;
-  /** No heartbeat of the broker has been answered for a whole lease, and its view has not advanced. */
+  /** No heartbeat of the broker has been answered for a whole lease, and no rows of its watch have arrived. */
   readonly leaseless?: true;
   /** The token of this process. `predecessor` is that of a dead process whose lock this one has taken. */
   readonly process?: string;

@@ -406,9 +406,8 @@ export class BrokerClient {
   }
 
   #take(push: BrokerPush): void {
-    const { revision } = this.view;
     const update = this.view.take(push);
-    if (this.view.revision > revision) this.#leaseWait.progressed();
+    if (push.type === 'watch.snapshot' || push.type === 'watch.changes') this.#leaseWait.progressed();
     if (update === null) return;
     if ('revision' in push) this.#registrar.see(push);
     this.#handlers.onView?.(update);

@@ -18,7 +18,7 @@ export class LeaseWait {
   }
 
   /**
-   * Called when the view advances, or when a heartbeat is answered, however late. The first answer on a connection does
+   * Called when rows of the watch arrive, or when a heartbeat is answered, however late. The first answer on a connection does
    * not count, because it can overtake the large message that blocks the connection.
    */
   progressed(): void {

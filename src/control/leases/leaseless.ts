@@ -2,7 +2,8 @@
 // If that goes on for as long as a silence may, while most other brokers get their leases, the Raft leader ignores the
 // broker until its shards have failed over. The broker may then register again, but gets no leadership until it has a lease.
 //
-// - An answer that comes late, or a view that advances, is progress. So a thin link does not count.
+// - An answer that comes late, or any part of the watch, is progress. So a link counts only if no message gets through
+//   for two leases.
 // - Nothing happens while the nodes are slow, or if most brokers are affected, since the fault is then not the broker's.
 // - An ignored broker gets no lease, so its failover is exactly that of a silent one.
 // - The state ends with the first message that does not make the claim.

@@ -10,7 +10,7 @@ import {
   usualWaitMs,
   type LeaseRecord,
 } from './long-leases.ts';
-import { leaseWithMarginsMs, silenceUntilFreeMs, type BrokerTimings } from './timings.ts';
+import { leaseWithMarginsMs, type BrokerTimings } from './timings.ts';
 
 export function isOlderSession(a: SessionRef, b: SessionRef): boolean {
   return a.term < b.term || (a.term === b.term && a.n < b.n);
@@ -171,7 +171,7 @@ export class Liveness {
    */
   isSilent(row: Pick<BrokerRow, 'id' | 'incarnation' | 'imported'> & Pick<Broker, 'labels'>): boolean {
     const contact = this.#contact(row.id, row.incarnation);
-    const enoughMs = silenceUntilFreeMs(this.#timings);
+    const enoughMs = usualWaitMs(this.#timings, this.#record);
     const returnMs = longestSilenceUntilFreeMs(this.#timings, this.#record) + enoughMs;
     const limitMs = !row.imported
       ? enoughMs

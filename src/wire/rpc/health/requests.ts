@@ -1,4 +1,4 @@
-import { compareStrings } from '../../../../placement/model/index.ts';
+import { compareStrings, hasFailingHandlers } from '../../../../placement/model/index.ts';
 import {
   failingReleases,
   failsNearlyAll,
@@ -15,8 +15,12 @@ import type { Finding } from './table.ts';
 /** Fails while an owner is unreachable, a worker or release fails nearly all of its requests, or keys cannot be loaded. */
 export function requestChecks({ state, observed }: Observed): Finding[] {
   const traffic = observed?.traffic ?? [];
+  const backsOff = (id: string): boolean =>
+    state.brokers.has(id) && hasFailingHandlers(state.brokers.get(id)!);
   const unreachable = traffic
-    .filter(({ isUnreachable, wasNeverReached }) => isUnreachable || wasNeverReached)
+    .filter(
+      ({ broker, isUnreachable, wasNeverReached }) => isUnreachable || (wasNeverReached && backsOff(broker)),
+    )
     .map(({ broker }) => broker)
     .sort(compareStrings);
   const releases = failingReleases(state.brokers.values(), traffic);
