@@ -346,12 +346,18 @@ function inOldestFormat(answer: AdminResult<'export'>): AdminResult<'export'> {
 }
 
 function isBlindHealth(health: AdminAnswer): boolean {
-  const { checks } = health as AdminResult<'cluster.health'>;
-  return isFromNodeWithoutFiles(health) || checks.some(({ name, ok }) => name === 'leader' && !ok);
+  const { checks, leaderId } = health as AdminResult<'cluster.health'>;
+  const missesLeader = checks.some(({ findings }) =>
+    findings?.some(({ code, fields }) => code === 'member_unreachable' && fields['member'] === leaderId),
+  );
+  return (
+    missesLeader || isFromNodeWithoutFiles(health) || checks.some(({ name, ok }) => name === 'leader' && !ok)
+  );
 }
 
-function isBlindStatus({ leaderId }: AdminAnswer): boolean {
-  return leaderId === null;
+function isBlindStatus(status: AdminAnswer): boolean {
+  const { leaderId, members = [] } = status as Partial<AdminResult<'cluster.status'>>;
+  return leaderId === null || members.some(({ id, role }) => id === leaderId && role === 'unreachable');
 }
 
 function isFromNodeWithoutFiles(answer: AdminAnswer): boolean {

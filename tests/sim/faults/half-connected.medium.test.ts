@@ -77,7 +77,9 @@ describe('nodes with different settings', () => {
       await world.pause(3_000);
       const note = await check(site, 'configuration');
       expect(note.ok).toBe(true);
-      expect(note.detail).toContain('n3 has --auth accept, but n1 and n2 have off; n3 has --lease-ms 20000');
+      expect(note.detail).toContain(
+        '--auth is accept on n3, but off on n1 and n2; --lease-ms is 20000 on n3',
+      );
       await world.pause(600_000);
       expect(await check(site, 'configuration')).toMatchObject({ ok: false, findings: note.findings });
       site.nodes.settings.clear();

@@ -35,7 +35,7 @@ export async function configurationChecks(node: ControlNode, timeoutMs: number):
   const ok = answers.some(({ upForMs }) => upForMs < ROLLING_RESTART_MS);
   const lines = differences.map(
     ({ member, setting, value, usual, others }) =>
-      `${member} has ${setting} ${value}, but ${others.join(' and ')} ${others.length === 1 ? 'has' : 'have'} ${usual}`,
+      `${setting} is ${value} on ${member}, but ${usual} on ${others.join(' and ')}`,
   );
   const text = `${firstLines(lines, MAX_LINES).join('; ')}; give all nodes the same settings`;
   const detail = ok
