@@ -41,13 +41,20 @@ interface Unfinished {
   error: string | null;
 }
 
+/** An alarm that is due. `sinceMs` is its time, or else the later time at which it can first have been set. */
+interface Waiting {
+  readonly atMs: number;
+  readonly sinceMs: number;
+}
+
 interface Owned<Document> {
   readonly documents: ShardDocuments<Document>;
   /** For each key whose alarm runs: when it was due, a function that frees only its slot, and one that ends it. */
-  readonly running: Map<
-    string,
-    { readonly atMs: number; readonly freeSlot: () => void; readonly end: () => void }
-  >;
+  readonly running: Map<string, Waiting & { readonly freeSlot: () => void; readonly end: () => void }>;
+  /** The alarms that a search has found, and whose try has not begun. `search` is the last search that has found each. */
+  readonly waiting: Map<string, Waiting & { readonly search: object }>;
+  /** When the last whole search of this shard began, ms since 1970. An alarm that it has not found was set later, or was not due. */
+  searchedAtMs: number;
   readonly unfinished: Map<string, Unfinished>;
 }
 
@@ -63,8 +70,6 @@ export class Alarms<Document> {
   #shards = 1;
   #isSearching = false;
   #hasSearchFailed = false;
-  /** The earliest own alarm that the last search has found, or the one for which the present search needs a slot. */
-  #earliest: DueAlarm | null = null;
   /** The pauses after tries that could not begin; `null` once a try has begun. */
   #pauses: Backoff | null = null;
 
@@ -78,7 +83,13 @@ export class Alarms<Document> {
   add(documents: ShardDocuments<Document>): void {
     const { shard, signal } = documents.shard;
     if (documents.host === undefined || signal.aborted) return;
-    const owned: Owned<Document> = { documents, running: new Map(), unfinished: new Map() };
+    const owned: Owned<Document> = {
+      documents,
+      running: new Map(),
+      waiting: new Map(),
+      unfinished: new Map(),
+      searchedAtMs: 0,
+    };
     this.#shards = documents.host.shards;
     this.#owned.set(shard, owned);
     documents.alarms = {
@@ -99,18 +110,18 @@ export class Alarms<Document> {
   #describe(): AlarmsState {
     const { resource, clock } = this.#options;
     const nowMs = clock.wallNow();
-    let latest = this.#earliest !== null && this.#ownerOf(this.#earliest.key) ? this.#earliest : null;
+    let late: AlarmsState['late'];
     let failing = 0;
     let failure: AlarmsState['failure'];
-    for (const { running, unfinished } of this.#owned.values()) {
-      for (const [key, { atMs }] of running) if (atMs < (latest?.atMs ?? Infinity)) latest = { key, atMs };
+    for (const { running, waiting, unfinished } of this.#owned.values()) {
+      for (const [key, { sinceMs }] of [...running, ...waiting])
+        if (nowMs - sinceMs > (late?.ms ?? -Infinity)) late = { key, ms: nowMs - sinceMs };
       for (const [key, { error }] of unfinished) {
         if (error === null) continue;
         failing++;
         failure ??= { key, error };
       }
     }
-    const late = latest === null ? undefined : { key: latest.key, ms: nowMs - Math.max(0, latest.atMs) };
     return { resource, failing, failure, late };
   }
 
@@ -140,20 +151,29 @@ export class Alarms<Document> {
   async #startAllDue(): Promise<void> {
     const { rows, clock } = this.#options;
     const beganAtMs = clock.wallNow();
-    let skipped: DueAlarm | null = null;
+    const search = [...this.#owned.values()];
     let page: DueAlarm[] = [];
     do {
       page = await rows.listDue(page.at(-1), PAGE);
-      for (const alarm of page) {
-        const owned = this.#ownerOf(alarm.key);
-        if (owned === undefined || owned.running.has(alarm.key)) continue;
-        this.#earliest = skipped ?? alarm;
+      for (const { key, atMs } of page) {
+        const owned = this.#ownerOf(key);
+        if (owned === undefined) continue;
+        const known = owned.waiting.get(key);
+        const alarm = {
+          atMs,
+          sinceMs: known?.atMs === atMs ? known.sinceMs : Math.max(atMs, owned.searchedAtMs),
+          search,
+        };
+        if (owned.running.has(key) && known === undefined) continue;
+        owned.waiting.set(key, alarm);
         // An alarm would only hold a slot while it waits for a key that another edit does not give up.
-        if (owned.documents.isStuck(alarm.key)) skipped ??= alarm;
-        else await this.#start(owned, alarm);
+        if (!owned.running.has(key) && !owned.documents.isStuck(key)) await this.#start(owned, key, alarm);
       }
     } while (page.length === PAGE && this.#owned.size > 0);
-    this.#earliest = skipped;
+    for (const owned of search) {
+      owned.searchedAtMs = beganAtMs;
+      for (const [key, alarm] of owned.waiting) if (alarm.search !== search) owned.waiting.delete(key);
+    }
     this.#forgetRemoved(beganAtMs - PAUSE.maxMs);
   }
 
@@ -165,7 +185,7 @@ export class Alarms<Document> {
   }
 
   /** Waits for a slot, and starts the alarm. */
-  async #start(owned: Owned<Document>, { key, atMs }: DueAlarm): Promise<void> {
+  async #start(owned: Owned<Document>, key: string, alarm: Waiting): Promise<void> {
     const { slots, clock } = this.#options;
     const pause = new ResettableTimer(clock);
     let take = (): void => {};
@@ -177,15 +197,24 @@ export class Alarms<Document> {
       freeSlot();
     };
     if (owned.documents.shard.signal.aborted) return freeSlot();
-    owned.running.set(key, { atMs, freeSlot, end });
-    unawaited(this.#try(owned, key).then((pauseMs) => (pauseMs > 0 ? pause.set(end, pauseMs) : end())));
+    owned.running.set(key, { ...alarm, freeSlot, end });
+    unawaited(
+      this.#try(owned, key, alarm).then((pauseMs) => (pauseMs > 0 ? pause.set(end, pauseMs) : end())),
+    );
   }
 
   /** Returns for how long the alarm pauses afterwards, ms. */
-  async #try({ documents, unfinished, running }: Owned<Document>, key: string): Promise<number> {
+  async #try(
+    { documents, unfinished, running, waiting }: Owned<Document>,
+    key: string,
+    { atMs }: Waiting,
+  ): Promise<number> {
     const { resource, onAlarm, record } = this.#options;
     const begun: { alarm?: Unfinished } = {};
-    const begin = ({ dueAtMs, alarmAtMs, tries }: PostponedRow): AlarmTry => {
+    const begin = (row: PostponedRow): AlarmTry => {
+      const { alarmAtMs, tries } = row;
+      const dueAtMs = row.dueAtMs ?? atMs;
+      waiting.delete(key);
       const last = unfinished.get(key);
       const earlier = last?.nextTryAtMs === dueAtMs ? last : { dueAtMs, error: null };
       begun.alarm = { ...earlier, nextTryAtMs: alarmAtMs };

@@ -9,6 +9,7 @@ import { jsonOf } from './json.ts';
 import type { AlarmTry, Change, Edit, PostgresStoreOptions } from './options.ts';
 import type { Reports } from './reports.ts';
 import type { Content } from './rows.ts';
+import { inSlice } from './time-slices.ts';
 
 /** The last time that PostgreSQL reads in the form of `toISOString`, ms since 1970. */
 const LAST_ALARM_MS = Date.UTC(9999, 11, 31);
@@ -65,7 +66,16 @@ export class Drafts<Document> {
     edit: Edit<Document, T>,
     due: AlarmTry | null = null,
   ): Promise<Draft<T>> {
-    const { resource, reports, options } = this.#parts;
+    return inSlice(this.#parts.clock, () => this.#run(key, stored, edit, due));
+  }
+
+  #run<T>(
+    key: string,
+    stored: Content | null,
+    edit: Edit<Document, T>,
+    due: AlarmTry | null,
+  ): Draft<T> | Promise<Draft<T>> {
+    const { resource, clock, reports, options } = this.#parts;
     // The empty document is copied too, since a program may return the same object for every key.
     const before = stored?.json ?? this.#emptyJson(key);
     const aborted = new LazySignal();
@@ -102,15 +112,18 @@ export class Drafts<Document> {
         callbacks.push(callback);
       },
     };
-    const returned = edit(document, change);
-    const isAsync = typeof fieldOf(returned, 'then') === 'function';
-    const result = isAsync ? await this.#watch(key, returned, aborted) : (returned as T);
-    if (isDeleted && alarmAtMs !== null) throw invalid('setAlarm: a deleted document cannot have an alarm');
-    return {
-      result,
-      content: isDeleted ? null : { json: jsonOf(document, { resource, key, before }, reports), alarmAtMs },
-      onStored: callbacks.length === 0 ? null : () => this.#callAll(key, callbacks),
+    const finish = (result: T): Draft<T> => {
+      if (isDeleted && alarmAtMs !== null) throw invalid('setAlarm: a deleted document cannot have an alarm');
+      return {
+        result,
+        content: isDeleted ? null : { json: jsonOf(document, { resource, key, before }, reports), alarmAtMs },
+        // A closure made here would keep the document alive until the write has ended.
+        onStored: callbacks.length === 0 ? null : this.#callAll.bind(this, key, callbacks),
+      };
     };
+    const returned = edit(document, change);
+    if (typeof fieldOf(returned, 'then') !== 'function') return finish(returned as T);
+    return this.#watch(key, returned, aborted).then((result) => inSlice(clock, () => finish(result)));
   }
 
   #emptyJson(key: string): string {

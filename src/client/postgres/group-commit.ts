@@ -19,7 +19,7 @@ interface GroupCommitOptions {
 
 /**
  * Decides whether changes and loads share statements. Unless the program has chosen, they do so only in a table that is known
- * to have no trigger, constraint or policy of the program. Such a rule would see only the last document of a group.
+ * to have no trigger, constraint, policy or publication of the program. Such a rule would see only the last document of a group.
  */
 export class GroupCommit {
   readonly #pool: Pool;
@@ -57,7 +57,7 @@ export class GroupCommit {
     if (!this.#isTablePlain)
       reports.warn(
         'table_rules',
-        'evenkeel_documents has a trigger, a constraint, a generated column or row-level security, so each change is written by itself. Set groupCommit to false to keep that, or to true for faster writes of which such rules see only the last',
+        'evenkeel_documents has a trigger, a constraint, a generated column, row-level security or a publication, so each change is written by itself. Set groupCommit to false to keep that, or to true for faster writes of which such rules see only the last',
       );
   }
 

@@ -7,6 +7,10 @@
 // 2. If a write does not succeed, every edit that was built on it and has not been sent runs again.
 // 3. A group that was sent runs again only if the database has proved that it stored nothing. After a refusal, each of its
 //    changes runs alone, so that only the change at fault fails.
+//
+// Edits run ahead of their write only within a budget. The unwritten edits may have `MOST_AHEAD_SIZE` together. After a write
+// that has not succeeded the key takes one change at a time, and each stored change then allows one more. So the edits that
+// are run in vain never outnumber the changes.
 import { AsyncResource } from 'node:async_hooks';
 import { EvenkeelError } from '../../errors.ts';
 import type { Clock } from '../../platform/clock.ts';
@@ -20,6 +24,8 @@ import type { StoredRow } from './stored-row.ts';
 
 /** How often a change is tried while somebody else keeps writing its row. */
 const MOST_TRIES = 5;
+/** The size of the documents that a key's unwritten edits have left, in characters. Their results may be such documents. */
+const MOST_AHEAD_SIZE = 8 * 2 ** 20;
 
 export interface LineHost {
   readonly clock: Clock;
@@ -59,8 +65,10 @@ interface Call {
   release: () => void;
 }
 
-/** A call whose edit has ended. It has no draft if the edit has thrown. */
-type Edited = { readonly call: Call } & ({ readonly draft: Draft<unknown> } | { readonly thrown: unknown });
+/** A call whose edit has ended, and the size of the document that it has left. It has no draft if the edit has thrown. */
+type Edited = { readonly call: Call; readonly size: number } & (
+  { readonly draft: Omit<Draft<unknown>, 'content'> } | { readonly thrown: unknown }
+);
 
 /** The edits that build on each other, from the last row that the database has confirmed. */
 interface Chain {
@@ -70,6 +78,8 @@ interface Chain {
   tip: Content | null;
   /** The edits that wait for the next write. */
   readonly edited: Edited[];
+  /** The number and size of the edits that are not stored yet, including those of the write in flight. */
+  readonly ahead: { edits: number; size: number };
   isBroken: boolean;
 }
 
@@ -83,7 +93,13 @@ export class KeyLine {
   #unanswered = 0;
   #isRunning = false;
   /** The chain that is being written, until its last write has ended. */
-  #writing: { readonly chain: Chain; readonly ended: Promise<void> } | null = null;
+  #writing: Chain | null = null;
+  /** How many edits may be unwritten. */
+  #mostAhead = Infinity;
+  /** Whether the chain that is being written must take no further edit. */
+  #isWritingAlone = false;
+  /** Makes the error for calls that are not sent, once the shard no longer waits for those. */
+  #refusal: (() => Error) | null = null;
 
   constructor(key: string, host: LineHost) {
     this.#key = key;
@@ -93,11 +109,6 @@ export class KeyLine {
 
   get unanswered(): number {
     return this.#unanswered;
-  }
-
-  /** Whether a further call would have to wait for its turn. */
-  get isBusy(): boolean {
-    return this.#isRunning;
   }
 
   /** Returns the result of the task, once that is stored. */
@@ -118,7 +129,7 @@ export class KeyLine {
       this.#waiting.push(call);
       if (this.#isRunning)
         guardOwnTurn(this, this.#host.clock, (error) =>
-          this.refuseWaiting(
+          this.#refuseWaiting(
             () => error,
             (each) => each === call,
           ),
@@ -127,14 +138,25 @@ export class KeyLine {
     });
   }
 
-  /** Rejects the calls that wait for their turn. None of them has stored anything. */
-  refuseWaiting(errorOf: () => Error, isRefused: (call: Call) => boolean = () => true): void {
+  /** Rejects the calls that wait for their turn or for the next write, and those that would have to from now on. */
+  refuseUnsent(errorOf: () => Error): void {
+    this.#refusal = errorOf;
+    this.#refuseWaiting(errorOf);
+    if (this.#writing === null) return;
+    this.#writing.isBroken = true;
+    for (const { call } of this.#writing.edited.splice(0)) this.#reject(call, errorOf());
+  }
+
+  /** Rejects calls that wait for their turn. None of them has stored anything. */
+  #refuseWaiting(errorOf: () => Error, isRefused: (call: Call) => boolean = () => true): void {
     const refused = new Set(this.#waiting.filter(isRefused));
     this.#waiting = this.#waiting.filter((call) => !refused.has(call));
     for (const call of refused) this.#reject(call, errorOf());
+    if (this.#waiting.length === 0) this.#timer.clear();
   }
 
   #advance(): void {
+    if (this.#waiting.length === 0) return;
     if (!this.#isRunning) unawaited(this.#runAll());
     if (!this.#timer.isSet) this.#limitWaits();
   }
@@ -148,7 +170,7 @@ export class KeyLine {
     this.#timer.set(
       () => {
         const latestMs = clock.now() - waitMs;
-        this.refuseWaiting(
+        this.#refuseWaiting(
           () => new EvenkeelError('overloaded', message, data),
           ({ sinceMs }) => sinceMs <= latestMs,
         );
@@ -158,9 +180,10 @@ export class KeyLine {
     );
   }
 
+  /** Runs the waiting calls for as long as the budget allows. The end of a write starts it again. */
   async #runAll(): Promise<void> {
     this.#isRunning = true;
-    for (let next = this.#waiting.shift(); next !== undefined; next = this.#waiting.shift()) {
+    for (let next = this.#takeNext(); next !== undefined; next = this.#takeNext()) {
       const call = next;
       try {
         await call.scope.runInAsyncScope(() => this.#run(call));
@@ -169,27 +192,42 @@ export class KeyLine {
       }
     }
     this.#isRunning = false;
-    this.#timer.clear();
+    if (this.#waiting.length === 0) this.#timer.clear();
+  }
+
+  #takeNext(): Call | undefined {
+    const ahead = this.#writing?.ahead;
+    const mustWait =
+      ahead !== undefined &&
+      (this.#isWritingAlone ||
+        this.#waiting[0]?.isAlone === true ||
+        ahead.edits >= this.#mostAhead ||
+        ahead.size >= MOST_AHEAD_SIZE);
+    return mustWait ? undefined : this.#waiting.shift();
   }
 
   async #run(call: Call): Promise<void> {
     const { task } = call;
-    if (call.isAlone) await this.#writing?.ended;
     const stored = await this.#use(call);
     // A write may have failed meanwhile, and the changes that it has sent back come first.
     if ((this.#waiting[0]?.serial ?? Infinity) < call.serial) return this.#runAgain([call]);
     if ('work' in task) return this.#resolve(call, await asTurn(this, () => task.work(stored)));
 
-    const chain = this.#writing?.chain ?? newChain(stored, await stored.current());
-    const edited = await asTurn(this, () => task.edit(chain.tip)).then(
-      (draft): Edited => ({ call, draft }),
-      (thrown: unknown): Edited => ({ call, thrown }),
+    const chain = this.#writing ?? newChain(stored, await stored.current());
+    const { content, ...outcome } = await asTurn(this, () => task.edit(chain.tip)).then(
+      ({ content: left, result, onStored }) => ({ content: left, draft: { result, onStored } }),
+      (thrown: unknown) => ({ content: chain.tip, thrown }),
     );
     if (chain.isBroken) return this.#runAgain([call]);
-    if ('draft' in edited) chain.tip = edited.draft.content;
-    chain.edited.push(edited);
-    this.#writing ??= { chain, ended: this.#writeAll(chain) };
-    if (call.isAlone) await this.#writing.ended;
+    const size = content?.json.length ?? 0;
+    chain.tip = content;
+    chain.edited.push({ call, size, ...outcome });
+    chain.ahead.edits++;
+    chain.ahead.size += size;
+    if (this.#writing !== null) return;
+    this.#writing = chain;
+    this.#isWritingAlone = call.isAlone;
+    unawaited(this.#writeAll(chain));
   }
 
   #use(call: Call): Promise<StoredRow> {
@@ -204,23 +242,32 @@ export class KeyLine {
   }
 
   async #writeAll(chain: Chain): Promise<void> {
-    while (chain.edited.length > 0) {
+    let again: Call[] | null = null;
+    while (again === null && chain.edited.length > 0) {
       const group = chain.edited.splice(0);
-      let again: Call[];
       try {
-        if (await group[0]!.call.scope.runInAsyncScope(() => this.#write(chain, group))) {
-          for (const edited of group) this.#answer(edited);
-          continue;
-        }
-        again = this.#afterConflict(group);
+        if (await group[0]!.call.scope.runInAsyncScope(() => this.#write(chain, group)))
+          this.#afterSuccess(chain, group);
+        else again = this.#afterConflict(group);
       } catch (error) {
         again = this.#afterFailure(group, error);
       }
-      chain.isBroken = true;
-      this.#writing = null;
-      return this.#runAgain([...again, ...chain.edited.map(({ call }) => call)]);
+      if (again === null && chain.edited.length > 0) this.#advance();
     }
     this.#writing = null;
+    if (again === null) return this.#advance();
+    chain.isBroken = true;
+    this.#mostAhead = 1;
+    this.#runAgain([...again, ...chain.edited.map(({ call }) => call)]);
+  }
+
+  #afterSuccess({ ahead }: Chain, group: readonly Edited[]): void {
+    this.#mostAhead += group.length;
+    for (const edited of group) {
+      ahead.edits--;
+      ahead.size -= edited.size;
+      this.#answer(edited);
+    }
   }
 
   /** Stores the tip of the chain. Returns `false` if somebody else has written the row. */
@@ -267,6 +314,7 @@ export class KeyLine {
     // A `reload()` of the key waits until nobody uses it, and the next call waits for that reload.
     for (const call of calls) call.release();
     this.#waiting = [...calls, ...this.#waiting].sort((a, b) => a.serial - b.serial);
+    if (this.#refusal !== null) this.#refuseWaiting(this.#refusal);
     this.#advance();
   }
 
@@ -298,5 +346,5 @@ export class KeyLine {
 }
 
 function newChain(stored: StoredRow, row: Row | null): Chain {
-  return { stored, base: row, tip: row, edited: [], isBroken: false };
+  return { stored, base: row, tip: row, edited: [], ahead: { edits: 0, size: 0 }, isBroken: false };
 }

@@ -29,8 +29,8 @@ export interface DueAlarm {
 
 /** A row whose alarm is about to be tried. Its `alarmAtMs` is already the time of the try after this one. */
 export interface PostponedRow extends Row {
-  /** When this try was due, ms since 1970. */
-  readonly dueAtMs: number;
+  /** When this try was due, ms since 1970. It is `null` if the answer that had this time was lost. */
+  readonly dueAtMs: number | null;
   /** The number of this try, from 1. */
   readonly tries: number;
 }
@@ -44,8 +44,16 @@ interface RowText {
 /** The columns of a result that has a row for some of the items of a shared statement. */
 type Placed<Columns> = Columns & { readonly place: string };
 
+/** What to store for a key, or `null` to delete its row, and the version that the row then gets. */
+export interface Write {
+  readonly key: string;
+  readonly content: Content | null;
+  readonly next: string;
+}
+
 interface Update extends RowText {
   readonly key: string;
+  readonly next: string;
 }
 
 interface RowsOptions {
@@ -61,7 +69,7 @@ export class Rows {
   readonly #options: RowsOptions;
   readonly #sql: Statements;
   readonly #selects: SharedStatements<string, Row | null>;
-  readonly #updates: SharedStatements<Update, string | null>;
+  readonly #updates: SharedStatements<Update, boolean>;
 
   /** @param resource - its name in any spelling, such as `carts` or `stream:carts`. The table has the shortest. */
   constructor(pool: Pool, resource: string, options: RowsOptions) {
@@ -76,7 +84,7 @@ export class Rows {
       together: (keys) => this.#selectMany(keys).catch(() => []),
     });
     this.#updates = new SharedStatements({
-      alone: (update) => this.#updateOne(update),
+      alone: (update) => this.#updateOne(this.#sql.updateUnlocked, update),
       together: (updates) => this.#updateMany(updates),
     });
   }
@@ -85,13 +93,14 @@ export class Rows {
     return this.#options.groupCommit.isOn() ? this.#selects.run(key) : this.#selectOne(key);
   }
 
-  /** Replaces a row, or deletes it for `null`. Returns its new version, or `null` if it no longer had this one. */
-  replace(key: string, version: string, content: Content | null): Promise<string | null> {
-    if (content === null) return this.#version(this.#sql.delete, [key, version]);
-    const update = { key, version, json: content.json, alarm: timeText(content.alarmAtMs) };
-    return this.#options.groupCommit.isOn()
+  /** Replaces or deletes a row. Returns `false` if it no longer had this version, or is locked and `mayWait` is not set. */
+  async replace({ key, content, next }: Write, version: string, { mayWait = false } = {}): Promise<boolean> {
+    const sql = this.#sql;
+    if (content === null) return this.#hasRow(mayWait ? sql.delete : sql.deleteUnlocked, [key, version]);
+    const update = { key, version, next, json: content.json, alarm: timeText(content.alarmAtMs) };
+    return this.#options.groupCommit.isOn() && !mayWait
       ? this.#updates.run(update, content.json.length)
-      : this.#updateOne(update);
+      : this.#updateOne(mayWait ? sql.update : sql.updateUnlocked, update);
   }
 
   /** Gives a shard a new token, so that no write with an earlier one takes effect any more. */
@@ -100,15 +109,11 @@ export class Rows {
     return row!.token;
   }
 
-  /** Like `replace`, for a row that is missing. It also returns `null` if the shard has another token by now. */
-  create(
-    key: string,
-    fence: { shard: number; token: string },
-    content: Content | null,
-  ): Promise<string | null> {
+  /** Like `replace`, for a row that is missing. It also returns `false` if the shard has another token by now. */
+  create({ key, content, next }: Write, fence: { shard: number; token: string }): Promise<boolean> {
     const values = [key, fence.shard, fence.token];
-    if (content === null) return this.#version(this.#sql.stayMissing, values);
-    return this.#version(this.#sql.insert, [...values, content.json, timeText(content.alarmAtMs)]);
+    if (content === null) return this.#hasRow(this.#sql.stayMissing, values);
+    return this.#hasRow(this.#sql.insert, [...values, content.json, timeText(content.alarmAtMs), next]);
   }
 
   /** Returns the next alarms that are due by both the database's clock and this worker's, the earliest first. */
@@ -119,13 +124,20 @@ export class Rows {
   }
 
   /**
-   * Puts an alarm that is due off until its next try, and returns the row. Returns `null` if none is due. That happens before
+   * Puts an alarm that is due off until its next try, and returns the row. Returns `null` if none is due, or the row is locked. That happens before
    * each try, so an alarm also backs off if it crashes its worker, and does not run while the database takes no writes.
    */
-  async postpone(key: string): Promise<PostponedRow | null> {
-    type Columns = RowText & { due: string; tries: string };
-    const [row] = await this.#query<Columns>(this.#sql.postpone, [key, this.#nowText()]);
-    return row === undefined ? null : { ...rowOf(row), dueAtMs: Number(row.due), tries: Number(row.tries) };
+  async postpone(key: string, next: string): Promise<PostponedRow | null> {
+    type Columns = RowText & { due?: string; tries: string };
+    let [row] = await this.#query<Columns>(this.#sql.postpone, [key, this.#nowText(), next]);
+    // The pool may have repeated the statement after a lost answer.
+    if (row === undefined) [row] = await this.#query<Columns>(this.#sql.findTry, [key, next]);
+    if (row === undefined) return null;
+    return {
+      ...rowOf(row),
+      dueAtMs: row.due === undefined ? null : Number(row.due),
+      tries: Number(row.tries),
+    };
   }
 
   async #selectOne(key: string): Promise<Row | null> {
@@ -144,27 +156,26 @@ export class Rows {
     return found;
   }
 
-  #updateOne({ key, version, json, alarm }: Update): Promise<string | null> {
-    return this.#version(this.#sql.update, [key, version, json, alarm]);
+  #updateOne(sql: string, { key, version, json, alarm, next }: Update): Promise<boolean> {
+    return this.#hasRow(sql, [key, version, json, alarm, next]);
   }
 
-  /** Returns the new versions by position. A row that is locked, outdated or part of a refused statement has none. */
-  async #updateMany(updates: readonly Update[]): Promise<string[]> {
+  /** Returns `true` at the position of each stored update. A row that is locked, outdated or part of a refused statement has nothing. */
+  async #updateMany(updates: readonly Update[]): Promise<true[]> {
     const sent = JSON.stringify(updates.map((update, place) => ({ place, ...update })));
-    const versions: string[] = [];
+    const stored: true[] = [];
     try {
-      for (const row of await this.#query<Placed<{ version: string }>>(this.#sql.updateMany, [sent]))
-        versions[Number(row.place)] = row.version;
+      for (const row of await this.#query<Placed<object>>(this.#sql.updateMany, [sent]))
+        stored[Number(row.place)] = true;
     } catch (error) {
-      // If the statement was committed after all, a repetition would look like a conflict, and its edits would count twice.
+      // After any other error the database may be gone, and a statement for each key would only make its callers wait longer.
       if (!isRefusal(error) && !isCollision(error)) throw error;
     }
-    return versions;
+    return stored;
   }
 
-  async #version(sql: string, values: unknown[]): Promise<string | null> {
-    const [row] = await this.#query<{ version: string }>(sql, values);
-    return row?.version ?? null;
+  async #hasRow(sql: string, values: unknown[]): Promise<boolean> {
+    return (await this.#query(sql, values)).length > 0;
   }
 
   async #query<Columns>(sql: string, values: unknown[]): Promise<readonly Columns[]> {

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { EvenkeelError } from '../../errors.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { tooLate } from '../begun.ts';
@@ -11,8 +12,10 @@ import type { GroupCommit } from './group-commit.ts';
 import { KeyLine, type LineHost, type Task } from './key-line.ts';
 import type { AlarmTry, Edit, PostgresStoreOptions } from './options.ts';
 import type { Reports } from './reports.ts';
+import { RowWriter, type LockWaits } from './row-writer.ts';
 import type { Content, PostponedRow, Row, Rows } from './rows.ts';
 import type { StoredRow } from './stored-row.ts';
+import { inSlice } from './time-slices.ts';
 
 /** An entry of an index takes about 2,700 bytes at most, and has the resource's name too. */
 const MAX_KEY_BYTES = 2_000;
@@ -20,6 +23,8 @@ const MAX_KEY_BYTES = 2_000;
 const UNSTORABLE = /\0|\p{Surrogate}/u;
 const DEFAULT_MAX_QUEUED = 1_000;
 const DEFAULT_WAIT_MS = 30_000;
+/** Reading a smaller document costs less than the request does, so it waits for no later turn. In characters. */
+const QUICK_SIZE = 4_096;
 /** The part of a hand-over in which changes may still wait for their turn. The rest is for storing and answering. */
 const WAITING_PART = 0.8;
 
@@ -29,6 +34,7 @@ interface Parts<Document> {
   readonly clock: Clock;
   readonly reports: Reports;
   readonly groupCommit: GroupCommit;
+  readonly lockWaits: LockWaits;
   readonly options: PostgresStoreOptions<Document>;
 }
 
@@ -50,13 +56,13 @@ export class ShardDocuments<Document> {
   readonly #lineHost: LineHost;
   /** The line of each key with unanswered changes. */
   readonly #lines = new Map<string, KeyLine>();
-  /** The token with which this ownership writes missing rows. */
-  #token: Promise<string> | null = null;
+  readonly #writer: RowWriter;
   #mayWait = true;
 
   constructor(shard: OwnedShard, parts: Parts<Document>) {
-    const { clock, keys, reports, options } = parts;
+    const { rows, clock, keys, reports, lockWaits, options } = parts;
     const { resource } = shard;
+    const { waitMs = DEFAULT_WAIT_MS } = options;
     this.shard = shard;
     this.host = keyScopeOf(shard)?.host;
     this.#parts = parts;
@@ -68,8 +74,15 @@ export class ShardDocuments<Document> {
         reports.tell(error);
       },
     });
+    this.#writer = new RowWriter({
+      ...{ rows, clock, resource, lockWaits, waitMs, shard: shard.shard },
+      isExclusive: () => this.host?.isExclusive?.() ?? true,
+      assertOwned: (isWaiting) => {
+        if (this.#isLost() || (isWaiting && !this.#mayWait)) throw this.#hasLeft();
+      },
+    });
     this.#lineHost = {
-      ...{ clock, resource, waitMs: options.waitMs ?? DEFAULT_WAIT_MS },
+      ...{ clock, resource, waitMs },
       use: (key, work) => keys.use(key, work),
       store: (key, stored, base, content) => this.#store(key, stored, base, content),
       onIdle: (key) => this.#lines.delete(key),
@@ -81,7 +94,9 @@ export class ShardDocuments<Document> {
     checkKey('read', key);
     const row = await this.#parts.keys.use(key, (stored) => stored.forReader());
     if (this.#isLost()) throw this.#hasLeft();
-    return row === null ? undefined : (JSON.parse(row.json) as Document);
+    if (row === null) return undefined;
+    const parse = (): Document => JSON.parse(row.json) as Document;
+    return row.json.length > QUICK_SIZE ? inSlice(this.#parts.clock, parse) : parse();
   }
 
   async change<T>(key: string, edit: Edit<Document, T>): Promise<T> {
@@ -112,7 +127,9 @@ export class ShardDocuments<Document> {
   ring(key: string, onAlarm: Edit<Document, unknown>, begin: (row: PostponedRow) => AlarmTry): Promise<void> {
     const work = async (stored: StoredRow): Promise<void> => {
       if (this.shard.signal.aborted || this.#isLost()) return;
-      const row = await stored.write(async () => (await this.#parts.rows.postpone(key)) ?? undefined);
+      const row = await stored.write(
+        async () => (await this.#parts.rows.postpone(key, randomUUID())) ?? undefined,
+      );
       if (row === undefined) return;
       const draft = await this.#drafts.make(key, { json: row.json, alarmAtMs: null }, onAlarm, begin(row));
       // If somebody else has written the row meanwhile, that row says whether an alarm is left.
@@ -126,7 +143,7 @@ export class ShardDocuments<Document> {
     const { maxQueued = DEFAULT_MAX_QUEUED } = this.#parts.options;
     const line = this.#lines.get(key) ?? new KeyLine(key, this.#lineHost);
     if (line.unanswered > maxQueued) throw queueIsFull(maxQueued);
-    if (line.isBusy && !this.#mayWait) throw this.#hasLeft();
+    if (line.unanswered > 0 && !this.#mayWait) throw this.#hasLeft();
     this.#lines.set(key, line);
     const letGo = this.host?.holdSave();
     try {
@@ -136,19 +153,19 @@ export class ShardDocuments<Document> {
     }
   }
 
-  /** Refuses the changes that still wait shortly before the hand-over ends, so that their callers learn that they have not run. */
+  /** Refuses the changes that are not sent shortly before the hand-over ends, so that their callers can repeat them. */
   #prepareToLeave({ handOverMs, saveSignal }: KeyScopeHost): void {
     const { clock } = this.#parts;
-    const refuseWaiting = (): void => {
+    const refuseUnsent = (): void => {
       this.#mayWait = false;
-      for (const line of this.#lines.values()) line.refuseWaiting(() => this.#hasLeft());
+      for (const line of this.#lines.values()) line.refuseUnsent(() => this.#hasLeft());
     };
     this.shard.signal.addEventListener('abort', () => {
-      const timer = clock.setTimeout(refuseWaiting, WAITING_PART * handOverMs);
+      const timer = clock.setTimeout(refuseUnsent, WAITING_PART * handOverMs);
       saveSignal.addEventListener('abort', () => clock.clearTimeout(timer));
     });
     saveSignal.addEventListener('abort', () => {
-      refuseWaiting();
+      refuseUnsent();
       this.#drafts.abort();
     });
   }
@@ -159,35 +176,12 @@ export class ShardDocuments<Document> {
     base: Row | null,
     content: Content | null,
   ): Promise<Row | null | undefined> {
-    if (this.#isLost()) throw this.#hasLeft();
-    const row = await stored.write(async () => {
-      const version = await (base === null
-        ? this.#create(key, content)
-        : this.#parts.rows.replace(key, base.version, content));
-      return version === null
-        ? undefined
-        : content && { json: content.json, alarmAtMs: content.alarmAtMs, version };
-    });
+    const row = await this.#writer.write(key, stored, base, content);
     if (row === undefined) return undefined;
     // The next owner may have loaded the key before this write, so its callers could miss an acknowledged change.
     if (this.#isLost()) throw tooLate();
     this.alarms?.onStored(key, row?.alarmAtMs ?? null);
     return row;
-  }
-
-  async #create(key: string, content: Content | null): Promise<string | null> {
-    const { rows } = this.#parts;
-    const { shard } = this.shard;
-    const claim = (this.#token ??= rows.claim(shard));
-    let version: string | null = null;
-    try {
-      const token = await claim;
-      if (this.#isLost()) throw this.#hasLeft();
-      return (version = await rows.create(key, { shard, token }, content));
-    } finally {
-      // The token may have been replaced, or this write may still be on its way. A new token settles both.
-      if (version === null && this.#token === claim) this.#token = null;
-    }
   }
 
   /** Whether another worker may own the shard by now. */

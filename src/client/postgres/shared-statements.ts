@@ -1,5 +1,6 @@
 import { AsyncResource } from 'node:async_hooks';
 import { unawaited } from '../../platform/unawaited.ts';
+import { MOST_SHARED_SIZE } from './statements.ts';
 
 // A program's test may fake the timers later. Its changes must not hang until it advances them.
 const { setImmediate } = globalThis;
@@ -7,8 +8,6 @@ const { setImmediate } = globalThis;
 const MOST_CALLS = 100;
 /** The documents of one statement, in characters. */
 const MOST_SIZE = 256 * 1_024;
-/** A larger document gains nothing from sharing a statement, and would hold the other documents up. */
-const MOST_SHARED_SIZE = 16 * 1_024;
 
 interface Statements<Item, Result> {
   /** Handles several items at once. An item whose result is missing gets a statement of its own afterwards, in its caller's async context. */

@@ -1,13 +1,16 @@
 // The statements of the store. Each is a transaction of its own, so they work through a pooler in transaction mode.
 // JSON and times travel as text in both directions, because drivers differ in how they convert other types.
 //
-// A write takes effect only on the version of the row that it was decided on, and gives the row a new one. A missing row has
-// no version. So a write to one needs the shard's token, which each ownership replaces before it first makes such a write.
+// A write takes effect only on the version of the row that it was decided on, and gives the row a new one that the worker
+// has chosen. A missing row has no version. So a write to one needs the shard's token, which each ownership replaces before it first makes such a write.
 // Without that, a late insert could bring back a document that has been deleted since.
 import { tableNames } from './tables.ts';
 
 const msOf = (time: string): string => `round(extract(epoch FROM ${time}) * 1000)::text`;
 const timeIn = (parameter: string): string => `${parameter}::text::timestamptz`;
+
+/** A larger document gains nothing from sharing a statement, and would hold the other documents up. */
+export const MOST_SHARED_SIZE = 16 * 1_024;
 
 const ROW = `data::text AS json, version::text, ${msOf('alarm_at')} AS alarm`;
 const KEY = 'resource = $1 AND key = $2';
@@ -17,13 +20,16 @@ export type Statements = Readonly<
     | 'select'
     | 'selectMany'
     | 'update'
+    | 'updateUnlocked'
     | 'updateMany'
     | 'delete'
+    | 'deleteUnlocked'
     | 'claim'
     | 'insert'
     | 'stayMissing'
     | 'listDue'
     | 'postpone'
+    | 'findTry'
     | 'findRules',
     string
   >
@@ -33,30 +39,38 @@ export type Statements = Readonly<
 export function statementsFor(schema: string | undefined): Statements {
   const { documents, fences } = tableNames(schema);
   const fence = `FROM ${fences} WHERE resource = $1 AND shard = $3 AND token = $4`;
+  const isUnlocked = (lock: string): string =>
+    `EXISTS (SELECT FROM ${documents} WHERE ${KEY} FOR ${lock} SKIP LOCKED)`;
+  const update = `UPDATE ${documents} SET data = $4::text::json, alarm_at = ${timeIn('$5')}, version = $6,
+      alarm_tries = CASE WHEN alarm_at = ${timeIn('$5')} THEN alarm_tries ELSE 0 END
+      WHERE ${KEY} AND version = $3`;
+  const remove = `DELETE FROM ${documents} WHERE ${KEY} AND version = $3`;
   return {
     select: `SELECT ${ROW} FROM ${documents} WHERE ${KEY}`,
     // The limit forces one search of the index for each key. With old statistics, a plain join reads the whole resource.
+    // The compressed size is known without reading the document, and already rules out most large ones.
     selectMany: `SELECT wanted.place::text, found.*
       FROM json_array_elements_text($2::text::json) WITH ORDINALITY AS wanted (name, place),
-      LATERAL (SELECT ${ROW} FROM ${documents} WHERE resource = $1 AND key = wanted.name LIMIT 1) AS found`,
-    update: `UPDATE ${documents} SET data = $4::text::json, alarm_at = ${timeIn('$5')}, version = DEFAULT,
-      alarm_tries = CASE WHEN alarm_at = ${timeIn('$5')} THEN alarm_tries ELSE 0 END
-      WHERE ${KEY} AND version = $3 RETURNING version::text`,
+      LATERAL (SELECT ${ROW} FROM ${documents} WHERE resource = $1 AND key = wanted.name
+        AND CASE WHEN pg_column_size(data) <= ${MOST_SHARED_SIZE} THEN octet_length(data::text) <= ${MOST_SHARED_SIZE} END LIMIT 1) AS found`,
+    update: `${update} RETURNING version::text`,
+    updateUnlocked: `${update} AND ${isUnlocked('NO KEY UPDATE')} RETURNING version::text`,
     // Locked rows are left out, so one lock holds no other key up, and two such statements cannot deadlock. The result has
     // places and not keys, because two ownerships of a shard may write the same key, and only one of them succeeds.
-    updateMany: `UPDATE ${documents} AS stored SET data = sent.json::json, alarm_at = sent.alarm, version = DEFAULT,
+    updateMany: `UPDATE ${documents} AS stored SET data = sent.json::json, alarm_at = sent.alarm, version = sent.next,
       alarm_tries = CASE WHEN stored.alarm_at = sent.alarm THEN alarm_tries ELSE 0 END
-      FROM json_to_recordset($2::text::json) AS sent (place integer, key text, version uuid, json text, alarm timestamptz),
+      FROM json_to_recordset($2::text::json) AS sent (place integer, key text, version uuid, next uuid, json text, alarm timestamptz),
       LATERAL (SELECT tableoid, ctid FROM ${documents} WHERE resource = $1 AND key = sent.key AND version = sent.version
         FOR NO KEY UPDATE SKIP LOCKED) AS unlocked
       WHERE stored.ctid = unlocked.ctid AND stored.tableoid = unlocked.tableoid
       RETURNING sent.place::text, stored.version::text`,
-    delete: `DELETE FROM ${documents} WHERE ${KEY} AND version = $3 RETURNING version::text`,
+    delete: `${remove} RETURNING version::text`,
+    deleteUnlocked: `${remove} AND ${isUnlocked('UPDATE')} RETURNING version::text`,
     claim: `INSERT INTO ${fences} (resource, shard) VALUES ($1, $2)
       ON CONFLICT (resource, shard) DO UPDATE SET token = DEFAULT RETURNING token::text`,
     // The lock makes the next claim wait until this insert has ended.
-    insert: `INSERT INTO ${documents} (resource, key, data, alarm_at)
-      SELECT $1, $2, $5::text::json, ${timeIn('$6')} ${fence} FOR SHARE
+    insert: `INSERT INTO ${documents} (resource, key, data, alarm_at, version)
+      SELECT $1, $2, $5::text::json, ${timeIn('$6')}, $7::uuid ${fence} FOR SHARE
       ON CONFLICT DO NOTHING RETURNING version::text`,
     stayMissing: `SELECT token::text AS version ${fence} AND NOT EXISTS (SELECT FROM ${documents} WHERE ${KEY})`,
     listDue: `SELECT key, ${msOf('alarm_at')} AS alarm FROM ${documents}
@@ -64,16 +78,19 @@ export function statementsFor(schema: string | undefined): Statements {
       ORDER BY alarm_at, key LIMIT $4`,
     postpone: `UPDATE ${documents}
       SET alarm_at = now() + least(power(2, least(alarm_tries, 12)), 3600) * interval '1 second',
-        alarm_tries = alarm_tries + 1, version = DEFAULT
+        alarm_tries = alarm_tries + 1, version = $4
       FROM (SELECT alarm_at AS due_at FROM ${documents} WHERE ${KEY}) AS before
-      WHERE ${KEY} AND alarm_at <= least(now(), ${timeIn('$3')})
+      WHERE ${KEY} AND alarm_at <= least(now(), ${timeIn('$3')}) AND version <> $4 AND ${isUnlocked('NO KEY UPDATE')}
       RETURNING ${ROW}, ${msOf('due_at')} AS due, alarm_tries::text AS tries`,
+    findTry: `SELECT ${ROW}, alarm_tries::text AS tries FROM ${documents} WHERE ${KEY} AND version = $3`,
     // A foreign key is a trigger too, and a generated column can refuse a document by its type or by `NOT NULL`.
     // The table may have been replaced by one with partitions, which have rules of their own.
     findRules: `SELECT relname::text FROM pg_class AS part
       WHERE oid = ANY (ARRAY(SELECT relid::oid FROM pg_partition_tree('${documents}')) || '${documents}'::regclass::oid)
         AND (relrowsecurity OR EXISTS (SELECT FROM pg_trigger WHERE tgrelid = part.oid)
           OR EXISTS (SELECT FROM pg_attribute WHERE attrelid = part.oid AND attgenerated <> '' AND NOT attisdropped)
+          OR EXISTS (SELECT FROM pg_publication_tables WHERE tablename = relname
+            AND schemaname = (SELECT nspname FROM pg_namespace WHERE oid = relnamespace))
           OR EXISTS (SELECT FROM pg_rewrite WHERE ev_class = part.oid)
           OR EXISTS (SELECT FROM pg_constraint WHERE conrelid = part.oid AND contype IN ('c', 'x'))
           OR EXISTS (SELECT FROM pg_index WHERE indrelid = part.oid AND indisunique AND NOT indisprimary))`,

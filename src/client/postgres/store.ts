@@ -55,6 +55,7 @@ export function postgresStore<Document = Record<string, unknown>>(
       return stored;
     },
   });
+  const lockWaits = { count: 0 };
   const slots = new Semaphore(alarmsAtOnce);
   /** The alarms of each resource of each worker. A test may give one store to several workers. */
   const alarmsBy = new WeakMap<object, Alarms<Document>>();
@@ -67,7 +68,15 @@ export function postgresStore<Document = Record<string, unknown>>(
       const { resource } = shard;
       const rows = rowsOf(resource);
       const keys = keyed.onActivate(shard);
-      const documents = new ShardDocuments(shard, { rows, keys, clock, reports, groupCommit, options });
+      const documents = new ShardDocuments(shard, {
+        rows,
+        keys,
+        clock,
+        reports,
+        groupCommit,
+        lockWaits,
+        options,
+      });
       const { host } = documents;
       if (onAlarm !== undefined && host !== undefined) {
         // A worker has one tracker of loads for each resource.

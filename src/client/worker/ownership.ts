@@ -36,6 +36,7 @@ export interface OwnershipHost<Name extends string, State> {
    */
   readonly confirmRight: () => boolean;
   readonly isSure: () => boolean;
+  readonly isExclusive?: () => boolean;
 }
 
 interface OwnershipEvents {
@@ -160,6 +161,7 @@ export class Ownership<Name extends string, State> implements RequestScope {
       store: this.#host.monitor.store,
       saveSignal: this.#saving.signal,
       checkLease: () => this.checkLease(),
+      isExclusive: () => this.#host.isExclusive?.() ?? true,
       hasKey: (key) => shardOf(key, shards) === this.shard.shard,
       holdSave: () => this.#holdSave(),
       reloadShardIf: (holds) => this.#reloadIf(holds),

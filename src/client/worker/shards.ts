@@ -33,7 +33,7 @@ const REQUESTS_PART = 1 / 8;
 
 interface ShardsOptions<Name extends string, State> extends Omit<
   OwnershipHost<Name, State>,
-  'confirmRight' | 'isSure' | 'shards' | 'keyLoads' | 'saves'
+  'confirmRight' | 'isSure' | 'isExclusive' | 'shards' | 'keyLoads' | 'saves'
 > {
   readonly id: string;
   readonly resources: readonly WorkerResource<Name>[];
@@ -477,6 +477,7 @@ export class WorkerShards<Name extends string, State> {
         inOwnTurn: (start) => this.#starts.add(start),
         confirmRight: () => this.#confirmRight(table),
         isSure: () => this.#isSure(id, table),
+        isExclusive: () => table.exclusivity.isPromised,
         onIdle: () => {
           if (this.#led(id)?.state === 'draining') this.#drains.add(id);
           this.#onIdle();

@@ -262,6 +262,8 @@ describe('a table with a rule of the program', () => {
     `CREATE UNIQUE INDEX ON evenkeel_documents ((data->>'mail'))`,
     `ALTER TABLE evenkeel_documents ADD items text GENERATED ALWAYS AS (data->>'items') STORED NOT NULL`,
     'ALTER TABLE evenkeel_documents ENABLE ROW LEVEL SECURITY',
+    'CREATE PUBLICATION capture FOR TABLE evenkeel_documents',
+    'CREATE PUBLICATION capture FOR ALL TABLES',
     'CREATE TRIGGER t BEFORE UPDATE ON evenkeel_documents FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger()',
     'CREATE TABLE notes (resource text, key text, FOREIGN KEY (resource, key) REFERENCES evenkeel_documents)',
   ])('gets no group commit, with a warning: %s', async (sql, context) => {

@@ -64,6 +64,8 @@ export interface KeyScopeHost {
    * process.
    */
   readonly checkLease: () => void;
+  /** Whether the cluster promises that the shard has one owner. */
+  readonly isExclusive?: () => boolean;
   readonly hasKey: (key: string) => boolean;
   /** Makes the save of a hand-over wait until the returned function is called. */
   readonly holdSave: () => () => void;

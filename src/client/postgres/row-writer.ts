@@ -1,0 +1,122 @@
+// The writes of one ownership of a shard.
+//
+// A statement that changes nothing proves less than it seems to. Many pools repeat a statement after a broken connection,
+// and the first attempt may have been committed. So each write chooses the row's new version, and the row is read whenever a
+// write seems to have failed: it then has that version, the old one, or that of somebody else.
+import { randomUUID } from 'node:crypto';
+import { EvenkeelError } from '../../errors.ts';
+import { Backoff } from '../../platform/backoff.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { sleep } from '../../platform/waits.ts';
+import type { Content, Row, Rows, Write } from './rows.ts';
+import { isRefusal } from './sql-states.ts';
+import type { StoredRow } from './stored-row.ts';
+
+/** How many of a store's statements may wait for a locked row. Each holds a connection of the pool meanwhile. */
+const MOST_LOCK_WAITS = 2;
+/** The pauses after which the write of any further locked row is tried again, ms. */
+const LOCKED_PAUSE = { firstMs: 20, maxMs: 500 };
+
+/** Counts the statements of one store that wait for a locked row. */
+export interface LockWaits {
+  count: number;
+}
+
+interface WriterOptions {
+  readonly rows: Rows;
+  readonly clock: Clock;
+  readonly resource: string;
+  readonly shard: number;
+  readonly lockWaits: LockWaits;
+  /** For how long a write to a locked row is tried again, ms. */
+  readonly waitMs: number;
+  /** Whether no other worker writes the keys of this shard. */
+  readonly isExclusive: () => boolean;
+  /** Throws `unavailable` if the shard has left, or if `isWaiting` is set and the shard no longer waits. */
+  readonly assertOwned: (isWaiting: boolean) => void;
+}
+
+/** The new row, or `undefined` if nothing was stored. */
+type Written = Row | null | undefined;
+
+export class RowWriter {
+  readonly #options: WriterOptions;
+  /** The token with which this ownership writes missing rows. */
+  #token: Promise<string> | null = null;
+
+  constructor(options: WriterOptions) {
+    this.#options = options;
+  }
+
+  /** Stores the content in place of `base`. */
+  async write(key: string, stored: StoredRow, base: Row | null, content: Content | null): Promise<Written> {
+    const write = { key, content, next: randomUUID() };
+    this.#options.assertOwned(false);
+    if (base === null) return this.#send(stored, write, () => this.#create(write), false);
+    // A deleted row has no version. Its absence counts as this delete only if the row was there just before, and if no
+    // other worker can have deleted it.
+    const ownsAbsence = content === null && this.#options.isExclusive();
+    if (ownsAbsence && (await stored.reread())?.version !== base.version) return undefined;
+    return this.#replace(stored, write, base, ownsAbsence);
+  }
+
+  /** Waits for a locked row in the database only while few statements do, so that the pool stays free for other keys. */
+  async #replace(stored: StoredRow, write: Write, { version }: Row, ownsAbsence: boolean): Promise<Written> {
+    const { rows, clock, lockWaits, waitMs, assertOwned } = this.#options;
+    const send = (mayWait: boolean): Promise<Written> =>
+      this.#send(stored, write, () => rows.replace(write, version, { mayWait }), ownsAbsence);
+    const pauses = new Backoff(LOCKED_PAUSE);
+    for (const endMs = clock.now() + waitMs; ; await sleep(clock, pauses.next())) {
+      assertOwned(false);
+      const row = await send(false);
+      if (row !== undefined || (await stored.current())?.version !== version) return row;
+      assertOwned(true);
+      if (lockWaits.count < MOST_LOCK_WAITS) break;
+      if (clock.now() >= endMs) throw this.#locked(write.key);
+    }
+    lockWaits.count++;
+    return send(true).finally(() => lockWaits.count--);
+  }
+
+  async #send(
+    stored: StoredRow,
+    { content, next }: Write,
+    statement: () => Promise<boolean>,
+    ownsAbsence: boolean,
+  ): Promise<Written> {
+    const written = content && { json: content.json, alarmAtMs: content.alarmAtMs, version: next };
+    const isStored = async (): Promise<boolean> => {
+      const row = await stored.current();
+      return row === null ? ownsAbsence : row.version === next;
+    };
+    try {
+      if ((await stored.write(async () => ((await statement()) ? written : undefined))) !== undefined)
+        return written;
+    } catch (error) {
+      // The repetition may have met a database that only reads, as after its failover.
+      if (isRefusal(error) && (await isStored())) return written;
+      throw error;
+    }
+    return (await isStored()) ? written : undefined;
+  }
+
+  async #create(write: Write): Promise<boolean> {
+    const { rows, shard, assertOwned } = this.#options;
+    const claim = (this.#token ??= rows.claim(shard));
+    let isStored = false;
+    try {
+      const token = await claim;
+      assertOwned(false);
+      return (isStored = await rows.create(write, { shard, token }));
+    } finally {
+      // The token may have been replaced, or this write may still be on its way. A new token settles both.
+      if (!isStored && this.#token === claim) this.#token = null;
+    }
+  }
+
+  #locked(key: string): EvenkeelError {
+    const { resource, waitMs } = this.#options;
+    const message = `another transaction has locked the row of this key for ${waitMs} ms (waitMs), and the change is not stored`;
+    return new EvenkeelError('overloaded', message, { reason: 'key_busy', resource, key });
+  }
+}
