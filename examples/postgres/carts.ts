@@ -11,7 +11,7 @@
  */
 import { joinCluster } from 'evenkeel/client';
 import { createTables, postgresStore } from 'evenkeel/postgres';
-import express from 'express';
+import express, { type ErrorRequestHandler } from 'express';
 import pg from 'pg';
 
 const DAY_MS = 86_400_000;
@@ -54,6 +54,11 @@ app.delete('/carts/:id', async (request, response) => {
   const { key, state } = worker.shardFor(request);
   response.sendStatus((await state.delete(key)) ? 204 : 404);
 });
+// A change that is refused with one of these codes is not stored, so the caller may try again.
+app.use(((error: { code?: unknown }, _request, response, next) => {
+  if (error.code !== 'overloaded' && error.code !== 'unavailable') return next(error);
+  response.set('Retry-After', '1').sendStatus(503);
+}) satisfies ErrorRequestHandler);
 
 function keyOf({ url }: { url: string }): string | undefined {
   const id = /^\/carts\/([^/?]+)/.exec(url)?.[1];

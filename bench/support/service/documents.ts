@@ -24,6 +24,8 @@ const KEYS = 1_000;
 const COLD_KEYS = 3_000;
 const STORED_ALARMS = 1_000_000;
 const TIMED_ALARMS = 9;
+/** The rush on one large document: its key, its callers, and its seats, which make it about 260 kB. */
+const RUSH = { key: -1, callers: 800, seats: 6_000 };
 const EMPTY = { count: 0, note: 'x'.repeat(200) };
 
 type Counter = typeof EMPTY;
@@ -67,7 +69,9 @@ async function sharded(pool: Pool, server: Server, id: string, endpoints: string
     const { state } = worker.shardFor(request);
     return request.method === 'GET'
       ? state.read(key)
-      : state.change(key, (data) => ({ ...data, count: ++data.count }));
+      : state.change(key, (data) =>
+          key === String(RUSH.key) ? ++data.count : { ...data, count: ++data.count },
+        );
   };
 }
 
@@ -201,6 +205,34 @@ async function timeAlarms(pool: pg.Pool, workers: readonly Started[]): Promise<n
   return longestMs;
 }
 
+/** Lets many callers change one large document at once, while one more keeps changing other keys of the same worker. */
+async function timeRush(pool: pg.Pool, { port }: Started): Promise<string> {
+  const seats = Array.from({ length: RUSH.seats }, (_, n) => ({ seat: `seat-${n}`, price: 25, buyer: null }));
+  const document = JSON.stringify({ count: 0, seats });
+  const insert = `INSERT INTO evenkeel_documents (resource, key, data) VALUES ('counters', $1, $2)`;
+  await pool.query(insert, [RUSH.key, document]);
+  const agent = new Agent({ keepAlive: true });
+  const all = (key: (n: number) => number, method: string): Promise<PromiseSettledResult<void>[]> =>
+    Promise.allSettled(Array.from({ length: RUSH.callers }, (_, n) => ask(port, agent, method, key(n))));
+  // The callers connect first, so that the wait for a connection is not measured.
+  await all((n) => n, 'GET');
+  const beganMs = performance.now();
+  const rush = { tookMs: 0 };
+  const answers = all(() => RUSH.key, 'POST').finally(() => (rush.tookMs = performance.now() - beganMs));
+  let longestMs = 0;
+  for (let n = 0; rush.tookMs === 0; n++) {
+    const askedMs = performance.now();
+    await ask(port, agent, 'POST', n % KEYS).catch(() => {});
+    longestMs = Math.max(longestMs, performance.now() - askedMs);
+  }
+  const stored = (await answers).filter(({ status }) => status === 'fulfilled').length;
+  agent.destroy();
+  return (
+    `Of ${RUSH.callers} callers who changed one document of ${Math.round(document.length / 1_000)} kB at once, ${stored} succeeded within ${Math.round(rush.tookMs)} ms. ` +
+    `Meanwhile, a change of another key of that worker waited for ${Math.round(longestMs)} ms at most.`
+  );
+}
+
 async function untilBalanced(cluster: Cluster, workers: number): Promise<void> {
   await until('balanced workers', async () => {
     const { items } = await rpc<{ items: { leaders: number }[] }>(cluster.address(0), 'broker.list');
@@ -216,6 +248,7 @@ export async function measureDocuments(): Promise<string[]> {
   const services = ROLES.map((): Started[] => []);
   const own = services[0]!;
   let coldRounds = 0;
+  let rush = '';
   try {
     await createTables(pool);
     await pool.query('CREATE TABLE plain (key text PRIMARY KEY, data jsonb)');
@@ -238,11 +271,13 @@ export async function measureDocuments(): Promise<string[]> {
       await untilBalanced(cluster, own.length);
       for (const way of WAYS)
         lines.push(...(await compare(services, way, () => KEYS + COLD_KEYS * coldRounds++)));
+      if (own.length === 1) rush = await timeRush(pool, own[0]!);
     }
     const lateMs = Math.round(await timeAlarms(pool, own));
     return [
       ...lines,
       '',
+      rush,
       `Beside ${STORED_ALARMS} stored alarms, the latest of ${TIMED_ALARMS} fired after ${lateMs} ms.`,
     ];
   } finally {
