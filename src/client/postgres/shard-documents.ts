@@ -57,6 +57,8 @@ export class ShardDocuments<Document> {
   /** The line of each key with unanswered changes. */
   readonly #lines = new Map<string, KeyLine>();
   readonly #writer: RowWriter;
+  /** The large rows that some caller has read. */
+  readonly #readBefore = new WeakSet<Row>();
   #mayWait = true;
 
   constructor(shard: OwnedShard, parts: Parts<Document>) {
@@ -96,7 +98,11 @@ export class ShardDocuments<Document> {
     if (this.#isLost()) throw this.#hasLeft();
     if (row === null) return undefined;
     const parse = (): Document => JSON.parse(row.json) as Document;
-    return row.json.length > QUICK_SIZE ? inSlice(this.#parts.clock, parse) : parse();
+    if (row.json.length <= QUICK_SIZE) return parse();
+    // The first reader does not wait, or a row that has just been loaded would stay in memory while further ones arrive.
+    if (this.#readBefore.has(row)) return inSlice(this.#parts.clock, parse);
+    this.#readBefore.add(row);
+    return parse();
   }
 
   async change<T>(key: string, edit: Edit<Document, T>): Promise<T> {
