@@ -27,7 +27,10 @@ export function* exportCluster(state: StateView, nowMs: number): Generator<void,
   const rows = {
     // Modes whose time is over are left out. The leader may not have ended them yet, but a file with one is
     // invalid.
-    brokers: [...state.brokers.values()].map((row) => afterEndedModes([row], nowMs)[0] ?? row),
+    // The mark `unreachable` is no part of the format, since a cluster finds it out by itself.
+    brokers: [...state.brokers.values()].map(
+      ({ unreachable: _mark, ...row }) => afterEndedModes([row], nowMs)[0] ?? row,
+    ),
     resources: [...state.resources.values()],
     assignments: [],
     policy: state.policy,

@@ -51,8 +51,10 @@ function fileFields<T extends FieldTable>(table: T): FileFields<T> {
   return Object.fromEntries(fields) as FileFields<T>;
 }
 
+const { unreachable: _notInFiles, ...brokerFileFields } = brokerFields;
+
 export const brokerSchema = z
-  .strictObject(fileFields(brokerFields))
+  .strictObject(fileFields(brokerFileFields))
   .transform(({ lifecycle, drain, ...broker }): Broker => ({
     ...broker,
     lifecycle: lifecycle ?? (drain === true ? 'draining' : 'live'),

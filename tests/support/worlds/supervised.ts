@@ -29,8 +29,8 @@ export async function parked(world: ServiceWorld): Promise<string[]> {
 }
 
 /** Workers that a supervisor restarts a second after each crash. `isDeadly` is asked when a shard has run for 200 ms. */
-export async function supervised(workers: number, shards: number, { newIds = false } = {}) {
-  const world = await ServiceWorld.start();
+export async function supervised(workers: number, shards: number, { newIds = false, seed = 1 } = {}) {
+  const world = await ServiceWorld.start(seed);
   const fleet = {
     world,
     crashes: 0,

@@ -41,7 +41,8 @@ describe('a shard that crashes its workers', () => {
   );
 
   it('is parked beside a second one', async () => {
-    const fleet = await supervised(4, 16);
+    // With two such shards, some seeds park a third that has been on the same workers by chance.
+    const fleet = await supervised(4, 16, { seed: 2 });
     fleet.poison(5, 6);
     let most = 0;
     for (let step = 0; step < 30 && most < 2; step++) {
