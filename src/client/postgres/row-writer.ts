@@ -8,26 +8,18 @@ import { EvenkeelError } from '../../errors.ts';
 import { Backoff } from '../../platform/backoff.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { sleep } from '../../platform/waits.ts';
-import type { Content, Row, Rows, Write } from './rows.ts';
+import type { Content, Replaced, Row, Rows, Write } from './rows.ts';
 import { isRefusal } from './sql-states.ts';
 import type { StoredRow } from './stored-row.ts';
 
-/** How many of a store's statements may wait for a locked row. Each holds a connection of the pool meanwhile. */
-const MOST_LOCK_WAITS = 2;
-/** The pauses after which the write of any further locked row is tried again, ms. */
+/** The pauses after which the write of a row that was skipped for its lock is tried again, ms. */
 const LOCKED_PAUSE = { firstMs: 20, maxMs: 500 };
-
-/** Counts the statements of one store that wait for a locked row. */
-export interface LockWaits {
-  count: number;
-}
 
 interface WriterOptions {
   readonly rows: Rows;
   readonly clock: Clock;
   readonly resource: string;
   readonly shard: number;
-  readonly lockWaits: LockWaits;
   /** For how long a write to a locked row is tried again, ms. */
   readonly waitMs: number;
   /** Whether no other worker writes the keys of this shard. */
@@ -60,22 +52,22 @@ export class RowWriter {
     return this.#replace(stored, write, base, ownsAbsence);
   }
 
-  /** Waits for a locked row in the database only while few statements do, so that the pool stays free for other keys. */
   async #replace(stored: StoredRow, write: Write, { version }: Row, ownsAbsence: boolean): Promise<Written> {
-    const { rows, clock, lockWaits, waitMs, assertOwned } = this.#options;
-    const send = (mayWait: boolean): Promise<Written> =>
-      this.#send(stored, write, () => rows.replace(write, version, { mayWait }), ownsAbsence);
+    const { rows, clock, waitMs, assertOwned } = this.#options;
     const pauses = new Backoff(LOCKED_PAUSE);
-    for (const endMs = clock.now() + waitMs; ; await sleep(clock, pauses.next())) {
-      assertOwned(false);
-      const row = await send(false);
-      if (row !== undefined || (await stored.current())?.version !== version) return row;
-      assertOwned(true);
-      if (lockWaits.count < MOST_LOCK_WAITS) break;
+    const last: { outcome?: Replaced } = {};
+    const statement = async (): Promise<boolean> =>
+      (last.outcome = await rows.replace(write, version)) === 'stored';
+    const endMs = clock.now() + waitMs;
+    assertOwned(false);
+    for (;;) {
+      const row = await this.#send(stored, write, statement, ownsAbsence);
+      if (row !== undefined || last.outcome !== 'skipped' || (await stored.current())?.version !== version)
+        return row;
       if (clock.now() >= endMs) throw this.#locked(write.key);
+      await sleep(clock, pauses.next());
+      assertOwned(true);
     }
-    lockWaits.count++;
-    return send(true).finally(() => lockWaits.count--);
   }
 
   async #send(

@@ -9,6 +9,8 @@ import type { Pool } from './tables.ts';
 
 /** How often a statement is sent while it collides with other transactions, as it can above `READ COMMITTED`. */
 const MOST_COLLISIONS = 10;
+/** How many of a store's statements may wait for a locked row. Each holds a connection of the pool meanwhile. */
+const MOST_LOCK_WAITS = 2;
 
 /** What is stored for a key. */
 export interface Content {
@@ -56,10 +58,15 @@ interface Update extends RowText {
   readonly next: string;
 }
 
+/** What a write to an existing row has done. `skipped` means that the row is locked, or has another version. */
+export type Replaced = 'stored' | 'outdated' | 'skipped';
+
 interface RowsOptions {
   readonly clock: Clock;
   readonly schema: string | undefined;
   readonly groupCommit: GroupCommit;
+  /** Counts the statements in flight, of all resources, that would wait for a locked row. */
+  readonly lockWaits: { count: number };
 }
 
 /** Reads and writes the rows of one resource. */
@@ -69,7 +76,7 @@ export class Rows {
   readonly #options: RowsOptions;
   readonly #sql: Statements;
   readonly #selects: SharedStatements<string, Row | null>;
-  readonly #updates: SharedStatements<Update, boolean>;
+  readonly #updates: SharedStatements<Update, Replaced>;
 
   /** @param resource - its name in any spelling, such as `carts` or `stream:carts`. The table has the shortest. */
   constructor(pool: Pool, resource: string, options: RowsOptions) {
@@ -84,7 +91,7 @@ export class Rows {
       together: (keys) => this.#selectMany(keys).catch(() => []),
     });
     this.#updates = new SharedStatements({
-      alone: (update) => this.#updateOne(this.#sql.updateUnlocked, update),
+      alone: (update) => this.#updateOne(update),
       together: (updates) => this.#updateMany(updates),
     });
   }
@@ -93,14 +100,13 @@ export class Rows {
     return this.#options.groupCommit.isOn() ? this.#selects.run(key) : this.#selectOne(key);
   }
 
-  /** Replaces or deletes a row. Returns `false` if it no longer had this version, or is locked and `mayWait` is not set. */
-  async replace({ key, content, next }: Write, version: string, { mayWait = false } = {}): Promise<boolean> {
-    const sql = this.#sql;
-    if (content === null) return this.#hasRow(mayWait ? sql.delete : sql.deleteUnlocked, [key, version]);
+  /** Replaces or deletes a row that has this version. */
+  replace({ key, content, next }: Write, version: string): Promise<Replaced> {
+    if (content === null) return this.#alone('delete', [key, version]);
     const update = { key, version, next, json: content.json, alarm: timeText(content.alarmAtMs) };
-    return this.#options.groupCommit.isOn() && !mayWait
+    return this.#options.groupCommit.isOn()
       ? this.#updates.run(update, content.json.length)
-      : this.#updateOne(mayWait ? sql.update : sql.updateUnlocked, update);
+      : this.#updateOne(update);
   }
 
   /** Gives a shard a new token, so that no write with an earlier one takes effect any more. */
@@ -109,7 +115,7 @@ export class Rows {
     return row!.token;
   }
 
-  /** Like `replace`, for a row that is missing. It also returns `false` if the shard has another token by now. */
+  /** Writes a row that is missing. Returns `false` if it exists, or if the shard has another token by now. */
   create({ key, content, next }: Write, fence: { shard: number; token: string }): Promise<boolean> {
     const values = [key, fence.shard, fence.token];
     if (content === null) return this.#hasRow(this.#sql.stayMissing, values);
@@ -156,17 +162,30 @@ export class Rows {
     return found;
   }
 
-  #updateOne(sql: string, { key, version, json, alarm, next }: Update): Promise<boolean> {
-    return this.#hasRow(sql, [key, version, json, alarm, next]);
+  #updateOne({ key, version, json, alarm, next }: Update): Promise<Replaced> {
+    return this.#alone('update', [key, version, json, alarm, next]);
   }
 
-  /** Returns `true` at the position of each stored update. A row that is locked, outdated or part of a refused statement has nothing. */
-  async #updateMany(updates: readonly Update[]): Promise<true[]> {
+  /** Only a few statements may wait for a lock, so that locked rows leave the pool to other keys. The others skip a locked row. */
+  async #alone(name: 'update' | 'delete', values: unknown[]): Promise<Replaced> {
+    const { lockWaits } = this.#options;
+    if (lockWaits.count >= MOST_LOCK_WAITS)
+      return (await this.#hasRow(this.#sql[`${name}Unlocked`], values)) ? 'stored' : 'skipped';
+    lockWaits.count++;
+    try {
+      return (await this.#hasRow(this.#sql[name], values)) ? 'stored' : 'outdated';
+    } finally {
+      lockWaits.count--;
+    }
+  }
+
+  /** Returns `stored` at the position of each stored update. A row that is locked, outdated or part of a refused statement has nothing. */
+  async #updateMany(updates: readonly Update[]): Promise<'stored'[]> {
     const sent = JSON.stringify(updates.map((update, place) => ({ place, ...update })));
-    const stored: true[] = [];
+    const stored: 'stored'[] = [];
     try {
       for (const row of await this.#query<Placed<object>>(this.#sql.updateMany, [sent]))
-        stored[Number(row.place)] = true;
+        stored[Number(row.place)] = 'stored';
     } catch (error) {
       // After any other error the database may be gone, and a statement for each key would only make its callers wait longer.
       if (!isRefusal(error) && !isCollision(error)) throw error;

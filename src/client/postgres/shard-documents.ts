@@ -12,7 +12,7 @@ import type { GroupCommit } from './group-commit.ts';
 import { KeyLine, type LineHost, type Task } from './key-line.ts';
 import type { AlarmTry, Edit, PostgresStoreOptions } from './options.ts';
 import type { Reports } from './reports.ts';
-import { RowWriter, type LockWaits } from './row-writer.ts';
+import { RowWriter } from './row-writer.ts';
 import type { Content, PostponedRow, Row, Rows } from './rows.ts';
 import type { StoredRow } from './stored-row.ts';
 import { inSlice } from './time-slices.ts';
@@ -34,7 +34,6 @@ interface Parts<Document> {
   readonly clock: Clock;
   readonly reports: Reports;
   readonly groupCommit: GroupCommit;
-  readonly lockWaits: LockWaits;
   readonly options: PostgresStoreOptions<Document>;
 }
 
@@ -62,7 +61,7 @@ export class ShardDocuments<Document> {
   #mayWait = true;
 
   constructor(shard: OwnedShard, parts: Parts<Document>) {
-    const { rows, clock, keys, reports, lockWaits, options } = parts;
+    const { rows, clock, keys, reports, options } = parts;
     const { resource } = shard;
     const { waitMs = DEFAULT_WAIT_MS } = options;
     this.shard = shard;
@@ -77,7 +76,7 @@ export class ShardDocuments<Document> {
       },
     });
     this.#writer = new RowWriter({
-      ...{ rows, clock, resource, lockWaits, waitMs, shard: shard.shard },
+      ...{ rows, clock, resource, waitMs, shard: shard.shard },
       isExclusive: () => this.host?.isExclusive?.() ?? true,
       assertOwned: (isWaiting) => {
         if (this.#isLost() || (isWaiting && !this.#mayWait)) throw this.#hasLeft();

@@ -40,10 +40,12 @@ export function postgresStore<Document = Record<string, unknown>>(
   const reports = reportsFor(pool, options.onError, options.onWarning);
   const groupCommit = new GroupCommit(pool, { clock, schema, reports, chosen: options.groupCommit });
   const cache = new RowCache(clock, { trustMs, maxBytes });
+  const lockWaits = { count: 0 };
   /** The shards of a resource use the same `Rows`, so that they can share statements. */
   const rowsByResource = new Map<string, Rows>();
   const rowsOf = (resource: string): Rows => {
-    const rows = rowsByResource.get(resource) ?? new Rows(pool, resource, { clock, schema, groupCommit });
+    const rows =
+      rowsByResource.get(resource) ?? new Rows(pool, resource, { clock, schema, groupCommit, lockWaits });
     rowsByResource.set(resource, rows);
     return rows;
   };
@@ -55,7 +57,6 @@ export function postgresStore<Document = Record<string, unknown>>(
       return stored;
     },
   });
-  const lockWaits = { count: 0 };
   const slots = new Semaphore(alarmsAtOnce);
   /** The alarms of each resource of each worker. A test may give one store to several workers. */
   const alarmsBy = new WeakMap<object, Alarms<Document>>();
@@ -74,7 +75,6 @@ export function postgresStore<Document = Record<string, unknown>>(
         clock,
         reports,
         groupCommit,
-        lockWaits,
         options,
       });
       const { host } = documents;
