@@ -36,7 +36,9 @@ async function waitUntilCanStop(session: Session, id: string, show: (data: Verdi
     until: `${id} can stop`,
     async check() {
       verdict = await session.client.call('broker.canStop', { id });
-      refuseIfPermanent(verdict.obstacles, `${id} cannot stop`);
+      // A hook stops the broker once this command ends, so the shards that waiting can help come first.
+      if (verdict.obstacles.every(({ permanent }) => permanent))
+        refuseIfPermanent(verdict.obstacles, `${id} cannot stop`);
       const left = shardsIn(verdict.obstacles);
       return {
         done: verdict.canStop,

@@ -164,6 +164,16 @@ describe('with three copies and minInSync 2', () => {
     expect(await shown('b1')).toMatchObject({ outOfSync: 0 });
   });
 
+  it('a shard with one copy ends a wait only once the other shards no longer need the broker', async () => {
+    await run('stream create scratch --shards 3 --replication-factor 1 --wait');
+    world.killHost('b1');
+    await world.advance(10_000);
+    await run('broker can-stop b2 --wait-timeout 5s', 124);
+    world.after(3_000, () => world.startBroker('b1'));
+    await run('broker can-stop b2 --wait', 4);
+    expect(await shown('b1')).toMatchObject({ outOfSync: 0 });
+  });
+
   it('only the first of two brokers in maintenance gets the all-clear', async () => {
     await run('broker maintenance b1 on --wait');
     expect(await run('broker maintenance b2 on --wait-timeout 5s', 124)).toContain('b1 is in maintenance');
