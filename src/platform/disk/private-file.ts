@@ -50,7 +50,11 @@ function checkSecretMode(
 ): string {
   if (process.platform === 'win32' || !stats.isFile() || (stats.mode & forbidden) === 0) return text;
   const mode = (stats.mode & 0o777).toString(8);
-  const message = `other users have access to ${path} (mode ${mode}): run \`chmod 600 ${path}\``;
+  // Kubernetes mounts a secret read-only, and keeps its files in a folder such as `..2027_01_04_12_00_00`.
+  const advice = /\/\.\.\d{4}_/.test(realpathSync(path))
+    ? 'give its volume `defaultMode: 0440`, and the pod an `fsGroup`'
+    : `run \`chmod 600 ${path}\``;
+  const message = `other users have access to ${path} (mode ${mode}): ${advice}`;
   throw new EvenkeelError('invalid_argument', message);
 }
 

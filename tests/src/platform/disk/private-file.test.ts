@@ -1,4 +1,4 @@
-import { chmodSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { readTokenFile } from '../../../../src/platform/disk/private-file.ts';
@@ -15,4 +15,15 @@ it('the group of a token file may read it, but not write it, and others have no 
     chmodSync(path, mode);
     expect(() => readTokenFile(path)).toThrow('other users have access');
   }
+});
+
+it('a token from a secret of Kubernetes is refused with advice that works on a read-only mount', async () => {
+  const { path, remove } = await temporaryDirectory();
+  onTestFinished(remove);
+  mkdirSync(join(path, '..2027_01_04_12_00_00.1'));
+  symlinkSync('..2027_01_04_12_00_00.1', join(path, '..data'));
+  symlinkSync('..data/token', join(path, 'token'));
+  writeFileSync(join(path, '..data/token'), 'a.b.c');
+  chmodSync(join(path, 'token'), 0o644);
+  expect(() => readTokenFile(join(path, 'token'))).toThrow('`defaultMode: 0440`');
 });
