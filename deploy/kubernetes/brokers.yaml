@@ -6,7 +6,7 @@ metadata:
   name: brokers
 spec:
   clusterIP: None
-  # Others must reach a broker while it catches up.
+  # A broker's name works while it catches up.
   publishNotReadyAddresses: true
   selector: { app.kubernetes.io/name: broker }
   ports:
@@ -33,6 +33,7 @@ spec:
       terminationGracePeriodSeconds: 300
       securityContext:
         runAsNonRoot: true
+        # On OpenShift, leave these three ids out.
         runAsUser: 1000
         runAsGroup: 1000
         fsGroup: 1000
@@ -84,7 +85,8 @@ spec:
             - --cluster-id=evenkeel
             - --data-dir=/var/lib/evenkeel/data
             - --listen=0.0.0.0:7601
-            - --advertise=$(POD_NAME).brokers.$(NAMESPACE).svc
+            # DNS keeps the old address of a restarted pod for a while. With IPv6 pods: [$(POD_IP)], and [::] to listen.
+            - --advertise=$(POD_IP)
             - --probe-listen=0.0.0.0:7602
             - --zone=$(ZONE)
             - --token-file=/etc/evenkeel/$(POD_NAME)
@@ -96,6 +98,8 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - name: NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
+            - name: POD_IP
+              valueFrom: { fieldRef: { fieldPath: status.podIP } }
             # Kubernetes 1.35 and later copy this label from the node. Without it, each broker is a zone of its own.
             - name: ZONE
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }

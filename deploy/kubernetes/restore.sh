@@ -46,9 +46,12 @@ helm() { command helm ${namespace:+--namespace "$namespace"} "$@"; }
 kubectl() { command kubectl ${namespace:+--namespace "$namespace"} "$@"; }
 labels=app.kubernetes.io/name=evenkeel,app.kubernetes.io/instance=$release
 
-# Prints the objects of a step, with the values of the release.
+# Prints the objects of a step, with the values of the release. Only `--all` has the image of a published chart, and only the
+# given values have the nulls that remove a default.
 render() {
-  helm get values "$release" --output yaml | helm template "$release" "$chart" --values - \
+  local all given
+  all=$(helm get values "$release" --all --output yaml) && given=$(helm get values "$release" --output yaml) || return
+  helm template "$release" "$chart" --values <(echo "$all") --values <(echo "$given") \
     --show-only templates/restore.yaml --set "restore.step=$1" --set-literal "restore.file=$file" \
     --set-literal "restore.unsaved=$unsaved" --set-literal "restore.running=$running"
 }
@@ -78,7 +81,7 @@ trap '(($? == 0)) || echo "The restore has stopped. $outcome" >&2' EXIT
 
 installed=$(helm get metadata "$release" --output yaml | sed -n 's/^version: //p')
 [[ $installed == "$(sed -n 's/^version: //p' "$chart/Chart.yaml")" ]] ||
-  fail "the release has chart $installed, and a restore must not upgrade it: use a clone of that version"
+  fail "the release has chart $installed, and a restore must not upgrade it: use the folder deploy of that version"
 name=$(kubectl get statefulset --selector "$labels" --output 'jsonpath={.items[0].metadata.name}')
 kubectl delete job --selector "$labels,app.kubernetes.io/component=restore" --cascade=foreground --timeout "$timeout" \
   > /dev/null

@@ -27,6 +27,7 @@ spec:
       terminationGracePeriodSeconds: 50
       securityContext:
         runAsNonRoot: true
+        # On OpenShift, leave these two ids out.
         runAsUser: 1000
         fsGroup: 1000
         seccompProfile: { type: RuntimeDefault }

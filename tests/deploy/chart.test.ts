@@ -100,6 +100,38 @@ it.each(['check', 'load', 'join'])('the restore job %s runs wherever the nodes c
   });
 });
 
+it('the settings of pods reach those of backups, restores and the test', () => {
+  const nodeAffinity = { preferredDuringSchedulingIgnoredDuringExecution: [] };
+  const manifests = render({
+    podLabels: { team: 'streams', 'app.kubernetes.io/component': 'ours' },
+    podAnnotations: { 'sidecar.istio.io/inject': 'false' },
+    priorityClassName: 'high',
+    nodeSelector: { disk: 'ssd' },
+    affinity: { nodeAffinity, podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [] } },
+    podSecurityContext: { runAsUser: null, runAsGroup: null, fsGroup: null },
+    backup: BACKUP,
+    restore: { step: 'load' },
+  });
+  const pods = {
+    backup: find(manifests, 'CronJob', 'evenkeel-backup').spec.jobTemplate.spec.template,
+    restore: find(manifests, 'Job', 'evenkeel-restore-load').spec.template,
+    test: find(manifests, 'Pod', 'evenkeel-test'),
+  };
+  for (const [component, { metadata, spec }] of Object.entries(pods)) {
+    expect(metadata).toMatchObject({
+      labels: { team: 'streams', 'app.kubernetes.io/component': component },
+      annotations: { 'sidecar.istio.io/inject': 'false' },
+    });
+    expect(spec).toMatchObject({
+      priorityClassName: 'high',
+      nodeSelector: { disk: 'ssd' },
+      restartPolicy: 'Never',
+    });
+    expect(spec.affinity).toEqual({ nodeAffinity });
+    expect(spec.securityContext).not.toHaveProperty('runAsUser');
+  }
+});
+
 it('shellcheck accepts the scripts of a restore', () => {
   const scripts = ['deploy/kubernetes/restore.sh', 'deploy/helm/evenkeel/files/restore-job.sh'];
   expect(runTool('shellcheck', scripts)).toBe('');

@@ -1,4 +1,5 @@
 // Follows docs/guides/kubernetes.md on a real control plane. The tests of each group build on one another.
+import { execFileSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,11 +9,13 @@ import { parse } from 'yaml';
 import { createAuthority, issueCertificate } from '../../src/platform/tls/certificate-authority.ts';
 import { ControlPlane, type Resource } from './kubernetes/control-plane.ts';
 import { Kubelet } from './kubernetes/kubelet.ts';
-import { Operator } from './kubernetes/operator.ts';
+import { Operator, PACKED_CHART } from './kubernetes/operator.ts';
 import { ROOT } from './tools.ts';
 
-const INSTALL = 'helm install evenkeel deploy/helm/evenkeel --set image.repository=evenkeel';
-const UPGRADE = 'helm upgrade evenkeel deploy/helm/evenkeel --reuse-values';
+const INSTALL = `helm install evenkeel ${PACKED_CHART}`;
+const UPGRADE = `helm upgrade evenkeel ${PACKED_CHART} --reuse-values`;
+/** The commit of the last release. */
+const LAST_RELEASE = '0b2e9721';
 const RESTORE = 'deploy/kubernetes/restore.sh evenkeel';
 const PATIENTLY = { timeout: 120_000, interval: 1_000 };
 
@@ -22,6 +25,13 @@ const kubelet = new Kubelet(api, directory);
 
 beforeAll(async () => {
   chmodSync(directory, 0o755);
+  const env = {
+    ...process.env,
+    GITHUB_SERVER_URL: 'https://example.org',
+    GITHUB_REPOSITORY: 'acme/evenkeel',
+  };
+  const pack = ['--import', 'tsx', 'scripts/publish/main.ts', 'pack', join(directory, 'release'), 'chart'];
+  execFileSync(process.execPath, pack, { cwd: ROOT, env });
   await api.start();
   await kubelet.start();
 });
@@ -179,6 +189,14 @@ describe('with a default storage class', () => {
       expect(await operator.run(`rm ca.crt admin.token\n${commands.join('\n')}`)).toMatch(/evk_\w+/);
     });
 
+    it('passes `helm test`, but not while placement is paused', async () => {
+      expect(await operator.follow('Check the cluster')).toContain('Succeeded');
+      await operator.run('evenkeel placement pause');
+      await expect(operator.run('helm test evenkeel --timeout 15s')).rejects.toThrow();
+      expect(podsNamed('evenkeel-test').at(-1)?.output).toContain('unhealthy: paused');
+      await operator.run('evenkeel placement resume; kubectl delete pod evenkeel-test');
+    });
+
     it('keeps its keys in an upgrade', async () => {
       const before = await secrets();
       await operator.run(UPGRADE);
@@ -277,7 +295,7 @@ describe('with a default storage class', () => {
       const { items } = await operator.json('evenkeel broker list');
       for (const { id, zone, addresses } of items) {
         expect((await operator.json(`kubectl get pod ${id}`)).spec.nodeName).toBe(`machine-${zone}`);
-        expect(addresses.copy).toBe(`${id}.brokers.prod.svc:7601`);
+        expect(addresses.copy).toBe(`${kubelet.addressOf(`${id}.brokers.prod.svc`)}:7601`);
         expect(Object.keys(addresses).sort()).toEqual(['copy', 'data-tls']);
       }
       expect(items).toHaveLength(3);
@@ -389,6 +407,48 @@ describe('with a default storage class', () => {
       await expectQuorum(operator, 3);
       expect(await operator.run('evenkeel stream list')).toContain('orders');
     });
+  });
+
+  it('an upgrade from the last release keeps pods, keys and volumes, also through a change of tls.source', async () => {
+    const operator = await operatorIn('upgraded');
+    const image = '--set image.repository=evenkeel,image.tag=1';
+    const upgrade = `helm upgrade evenkeel ${PACKED_CHART} --reset-then-reuse-values`;
+    await operator.run(
+      `mkdir old && git -c safe.directory='*' -C ${ROOT} archive ${LAST_RELEASE} deploy/helm | tar -x -C old && ` +
+        `helm install evenkeel old/deploy/helm/evenkeel ${image} --wait`,
+    );
+    const objects = async () => {
+      const { items } = await operator.json(
+        'kubectl get pods,pvc,secrets -l app.kubernetes.io/name=evenkeel',
+      );
+      return items.map(({ metadata, data }: Resource) => [
+        metadata.name,
+        metadata.uid,
+        metadata.deletionTimestamp,
+        data,
+      ]);
+    };
+    const revision = async () => (await operator.json('kubectl get statefulset evenkeel')).spec.template;
+    const before = [await objects(), await revision()];
+    await expect(operator.run(`${upgrade} --set tls.source=secrets`)).rejects.toThrow(
+      'upgrade with tls.source=helm first',
+    );
+    await operator.run(`${upgrade} --wait && ${upgrade} --set tls.source=secrets --wait`);
+    expect([await objects(), await revision()]).toEqual(before);
+    await operator.run('helm uninstall evenkeel --wait');
+  });
+
+  it('with spread.nodes=required, pods wait rather than share the three machines', async () => {
+    const operator = await operatorIn('spread');
+    await operator.run(`${INSTALL} --set replicas=5,spread.nodes=required`);
+    const places = async () =>
+      (await operator.json('kubectl get pods')).items
+        .map(({ spec, status }: Resource) => spec.nodeName ?? status.conditions?.[0]?.reason)
+        .sort();
+    await expect
+      .poll(places, PATIENTLY)
+      .toEqual(['Unschedulable', 'Unschedulable', 'machine-a', 'machine-b', 'machine-c']);
+    await operator.run('helm uninstall evenkeel --wait');
   });
 
   it('a correction reaches pods that were never ready once they are deleted', async () => {

@@ -55,7 +55,8 @@ service:
 # 0.0.0.0, or [::] for pods with IPv6 addresses.
 listenHost: 0.0.0.0
 
-# Whether pods that cannot be spread evenly start anyway (preferred) or wait (required).
+# Whether pods that cannot be spread start anyway (preferred) or wait (required). `required` needs a machine for each
+# node, and three zones.
 spread:
   zones: preferred
   nodes: preferred
@@ -111,6 +112,7 @@ extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
 
+# These apply to the nodes, and to the pods of backups, restores and `helm test`. Of `affinity`, those get only nodeAffinity.
 podAnnotations: {}
 podLabels: {}
 nodeSelector: {}
@@ -118,7 +120,7 @@ tolerations: []
 affinity: {}
 priorityClassName: ''
 
-# With these, the pods meet the Pod Security Standard "restricted".
+# With these, the pods meet the Pod Security Standard "restricted". On OpenShift, set the three ids to null.
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 1000

@@ -12,6 +12,8 @@ import type { ControlPlane, Resource } from './control-plane.ts';
 import type { Kubelet } from './kubelet.ts';
 
 const COMMAND_MS = 240_000;
+/** The chart as a release publishes it, relative to an operator's directory. */
+export const PACKED_CHART = '../release/chart.tgz';
 const SECTIONS = readFileSync(join(ROOT, 'docs/guides/kubernetes.md'), 'utf8').split(/^##+ /m);
 
 export class Operator {
@@ -50,11 +52,15 @@ export class Operator {
     return this;
   }
 
-  /** Runs the last block under a heading of the guide. */
+  /** Runs the last block under a heading of the guide, with the packed chart. */
   follow(heading: string): Promise<string> {
     const block = blocksOf(SECTIONS.find((text) => text.startsWith(`${heading}\n`)) ?? '').at(-1);
     if (block === undefined) throw new Error(`the guide has no commands under "${heading}"`);
-    return this.run(block.text);
+    // The guide says to put a published chart in place of the folder, and to leave the settings of `image` out.
+    const packed = block.text
+      .replaceAll('deploy/helm/evenkeel', PACKED_CHART)
+      .replaceAll(/ --set image\.\S+/g, '');
+    return this.run(packed);
   }
 
   /** Returns the stdout of a script. If it fails, the error has all that it printed. */

@@ -180,6 +180,7 @@ export class Pod {
     const { fieldRef, configMapKeyRef } = valueFrom;
     if (configMapKeyRef !== undefined)
       return (await this.#get('configmaps', configMapKeyRef.name)).data[configMapKeyRef.key];
+    if (fieldRef.fieldPath === 'status.podIP') return onLoopback(this.ip);
     const { metadata } = this.#object;
     const [, field = '', label] = /^metadata\.(\w+)(?:\['(.+)'])?$/.exec(fieldRef.fieldPath) ?? [];
     return label === undefined ? metadata[field] : (metadata[field][label] ?? '');

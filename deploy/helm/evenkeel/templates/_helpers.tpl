@@ -92,6 +92,29 @@ tolerations: {{- toYaml . | nindent 2 }}
 {{- end }}
 {{- end }}
 
+{{/* The `metadata` of the pod of a job. It takes a list of the root context and the component. */}}
+{{- define "evenkeel.jobMetadata" -}}
+{{- $root := first . }}
+{{- $own := include "evenkeel.releaseLabels" $root | fromYaml | merge (dict "app.kubernetes.io/component" (last .)) -}}
+labels: {{- merge $own $root.Values.podLabels | toYaml | nindent 2 }}
+{{- with $root.Values.podAnnotations }}
+annotations: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
+
+{{/* A job runs where a node may run. The rules about other pods stay with the nodes, or they would keep a job off every machine. */}}
+{{- define "evenkeel.jobSettings" -}}
+{{ include "evenkeel.podSettings" . }}
+{{- with (.Values.affinity).nodeAffinity }}
+affinity:
+  nodeAffinity: {{- toYaml . | nindent 4 }}
+{{- end }}
+{{- with .Values.priorityClassName }}
+priorityClassName: {{ quote . }}
+{{- end }}
+restartPolicy: Never
+{{- end }}
+
 {{/* A number from a file or from --reuse-values is a float, which would print as 2.0260301e+07. */}}
 {{- define "evenkeel.imageTag" -}}
 {{- $tag := .Values.image.tag }}
@@ -113,17 +136,20 @@ terminationMessagePolicy: FallbackToLogsOnError
 - { name: EVENKEEL_TOKEN_FILE, value: /etc/evenkeel/token }
 {{- end }}
 
+{{/* It takes a list of the root context and the secret with the token, which is empty for the first admin token. */}}
 {{- define "evenkeel.clientKeys" -}}
+{{- $root := first . -}}
+{{- $tokenSecret := index . 1 -}}
 - name: keys
   projected:
     defaultMode: 288 # 0440
     sources:
       - secret:
-          name: {{ include "evenkeel.caSecret" . | quote }}
+          name: {{ include "evenkeel.caSecret" $root | quote }}
           items: [{ key: ca.crt, path: ca.crt }]
       - secret:
-          name: {{ .Values.backup.tokenSecret | default (include "evenkeel.adminSecret" .) | quote }}
-          items: [{ key: {{ empty .Values.backup.tokenSecret | ternary "admin.token" "token" }}, path: token }]
+          name: {{ $tokenSecret | default (include "evenkeel.adminSecret" $root) | quote }}
+          items: [{ key: {{ empty $tokenSecret | ternary "admin.token" "token" }}, path: token }]
 {{- end }}
 
 {{/* The `spec` of a node's claim. */}}

@@ -18,13 +18,9 @@ spec:
       # A job that hangs would keep all later ones from starting.
       activeDeadlineSeconds: 1800
       template:
-        metadata:
-          labels:
-            {{- include "evenkeel.releaseLabels" . | nindent 12 }}
-            app.kubernetes.io/component: backup
+        metadata: {{- include "evenkeel.jobMetadata" (list . "backup") | nindent 10 }}
         spec:
-          {{- include "evenkeel.podSettings" . | nindent 10 }}
-          restartPolicy: Never
+          {{- include "evenkeel.jobSettings" . | nindent 10 }}
           containers:
             - name: backup
               {{- include "evenkeel.containerSettings" . | nindent 14 }}
@@ -40,5 +36,5 @@ spec:
           volumes:
             - name: backups
               persistentVolumeClaim: { claimName: {{ quote .Values.backup.claimName }} }
-            {{- include "evenkeel.clientKeys" . | nindent 12 }}
+            {{- include "evenkeel.clientKeys" (list . .Values.backup.tokenSecret) | nindent 12 }}
 {{- end }}

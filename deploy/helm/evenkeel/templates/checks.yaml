@@ -45,6 +45,11 @@
     {{- fail (printf "replicas would fall from %d to %d, but members without a pod still count towards the quorum. Keep replicas=%d, or run `evenkeel member remove` for them and add --set shrinkTo=%d" $before $replicas $before $replicas) }}
   {{- end }}
 
+  {{- $annotations := dig "metadata" "annotations" dict (lookup "v1" "Secret" $namespace (printf "%s-0-tls" $name)) }}
+  {{- if and (ne .Values.tls.source "helm") (hasKey $annotations "evenkeel/issued-for") (not (hasKey $annotations "helm.sh/resource-policy")) }}
+    {{- fail "Helm would delete the keys that an earlier chart has made: upgrade with tls.source=helm first, and change it afterwards" }}
+  {{- end }}
+
   {{- $needed := dict }}
   {{- with .Values.tls.caSecret }}
     {{- $_ := set $needed . (list "ca.crt") }}

@@ -23,21 +23,9 @@ metadata:
 spec:
   backoffLimit: 0
   template:
-    metadata:
-      labels:
-        {{- include "evenkeel.releaseLabels" $ | nindent 8 }}
-        app.kubernetes.io/component: restore
+    metadata: {{- include "evenkeel.jobMetadata" (list $ "restore") | nindent 6 }}
     spec:
-      {{- include "evenkeel.podSettings" $ | nindent 6 }}
-      {{- /* The new volume must be where a node may run. */}}
-      {{- with $.Values.affinity.nodeAffinity }}
-      affinity:
-        nodeAffinity: {{- toYaml . | nindent 10 }}
-      {{- end }}
-      {{- with $.Values.priorityClassName }}
-      priorityClassName: {{ quote . }}
-      {{- end }}
-      restartPolicy: Never
+      {{- include "evenkeel.jobSettings" $ | nindent 6 }}
       containers:
         - name: {{ $step }}
           {{- include "evenkeel.containerSettings" $ | nindent 10 }}
@@ -67,7 +55,7 @@ spec:
             - { name: data, mountPath: /var/lib/evenkeel }
             {{- end }}
       volumes:
-        {{- include "evenkeel.clientKeys" $ | nindent 8 }}
+        {{- include "evenkeel.clientKeys" (list $ $.Values.backup.tokenSecret) | nindent 8 }}
         {{- if ne $step "join" }}
         - name: backups
           persistentVolumeClaim: { claimName: {{ quote $.Values.backup.claimName }} }

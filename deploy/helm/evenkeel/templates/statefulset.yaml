@@ -53,6 +53,10 @@ spec:
         - topologyKey: {{ $key }}
           maxSkew: 1
           whenUnsatisfiable: {{ eq $rule "required" | ternary "DoNotSchedule" "ScheduleAnyway" }}
+          {{- if eq $rule "required" }}
+          # With fewer zones or machines than this, each takes only one pod. It does not depend on `replicas`, so scaling restarts no node.
+          minDomains: {{ eq $key "kubernetes.io/hostname" | ternary 7 3 }}
+          {{- end }}
           labelSelector:
             matchLabels: {{- include "evenkeel.nodeLabels" $ | nindent 14 }}
         {{- end }}

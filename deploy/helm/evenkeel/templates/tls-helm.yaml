@@ -41,6 +41,8 @@ metadata:
   annotations:
     # An upgrade keeps the certificate until its CA or its names change.
     evenkeel/issued-for: {{ quote $issuedFor }}
+    # The pods still need it after a switch to another tls.source.
+    helm.sh/resource-policy: keep
 type: kubernetes.io/tls
 data: {{- toYaml $data | nindent 2 }}
 {{- end }}
