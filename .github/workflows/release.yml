@@ -14,7 +14,7 @@ jobs:
   # The only job that runs the code of dependencies. It can write nowhere.
   pack:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 150
     permissions:
       contents: read
     steps:
@@ -27,6 +27,8 @@ jobs:
         with:
           node-version: 24
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends tmux zsh fish prometheus python3-websockets postgresql pgbouncer
+      - name: Let Docker build and run the image for linux/arm64
+        run: sudo apt-get install -y --no-install-recommends qemu-user-static
       - run: bash .ci/run
       - run: node scripts/publish/main.ts pack release
       - run: npm run check:install -- --release release
@@ -42,7 +44,7 @@ jobs:
     timeout-minutes: 15
     permissions:
       contents: read
-      # For the provenance, and for npm's trusted publishing.
+      # npm trusts this workflow by its identity, so it needs no token. That also signs the provenance.
       id-token: write
     steps:
       - uses: actions/checkout@v6
@@ -57,8 +59,6 @@ jobs:
           name: release
           path: release
       - run: node scripts/publish/main.ts push release npm
-        env:
-          NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}
 
   containers:
     needs: npm

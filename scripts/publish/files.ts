@@ -6,6 +6,8 @@ import type { Repository } from './repository.ts';
 import { Refused } from './tools.ts';
 
 const RECORD = 'release.json';
+/** The folder has one image for each of these, as `image-NAME.tar`. */
+export const ARCHITECTURES = ['amd64', 'arm64'] as const;
 
 export interface Release extends Repository {
   readonly version: string;

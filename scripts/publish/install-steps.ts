@@ -14,7 +14,7 @@ npm install --global evenkeel
 
 ## Use the image and the chart
 
-Each release has the image \`${image}:VERSION\` for linux/amd64, and the Helm chart \`oci://${charts}/evenkeel\`, which uses that image.
+Each release has the image \`${image}:VERSION\` for linux/amd64 and linux/arm64, and the Helm chart \`oci://${charts}/evenkeel\`, which uses that image.
 [Run on Kubernetes](guides/kubernetes.md) has the steps.
 
 ## Add evenkeel to a project

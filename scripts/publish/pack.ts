@@ -12,7 +12,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { notesOf } from './changelog.ts';
-import { seal } from './files.ts';
+import { ARCHITECTURES, seal } from './files.ts';
 import { INSTALL_PAGE } from './install-steps.ts';
 import type { Repository } from './repository.ts';
 import { attempt, Refused, run } from './tools.ts';
@@ -103,20 +103,34 @@ function packChart({ folder, scratch, version, repository }: Job): void {
   cpSync(join(scratch, `evenkeel-${version}.tgz`), join(folder, 'chart.tgz'));
 }
 
+/** Docker builds and runs the image of a foreign platform under QEMU. */
 function packImage({ folder, version, repository: { image, url } }: Job): void {
-  const name = `${image}:${version}`;
-  run('docker', [
-    'build',
-    '--platform',
-    'linux/amd64',
-    '--tag',
-    name,
-    '--label',
-    `org.opencontainers.image.source=${url}`,
-    '.',
-  ]);
-  run('docker', ['run', '--rm', name, 'dev', '--until-level', '--timeout', '60s', '--port', '0']);
-  run('docker', ['save', '--output', join(folder, 'image.tar'), name]);
+  for (const architecture of ARCHITECTURES) {
+    const name = `${image}:${version}-${architecture}`;
+    const platform = ['--platform', `linux/${architecture}`];
+    run('docker', [
+      'build',
+      ...platform,
+      '--tag',
+      name,
+      '--label',
+      `org.opencontainers.image.source=${url}`,
+      '.',
+    ]);
+    run('docker', [
+      'run',
+      '--rm',
+      ...platform,
+      name,
+      'dev',
+      '--until-level',
+      '--timeout',
+      '5m',
+      '--port',
+      '0',
+    ]);
+    run('docker', ['save', '--output', join(folder, `image-${architecture}.tar`), name]);
+  }
 }
 
 function packSite({ folder, repository }: Job): void {

@@ -3,7 +3,7 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { ReleaseFolder } from './files.ts';
+import { ARCHITECTURES, type ReleaseFolder } from './files.ts';
 import { lookUp, Refused, run } from './tools.ts';
 
 export const TARGETS = {
@@ -40,8 +40,9 @@ const ERRORS_ONLY = '--loglevel=error';
 function publishPackages(folder: ReleaseFolder): void {
   const { version, files } = folder.release;
   checkDestination(folder, run('npm', ['config', 'get', 'registry']));
+  const isWorkflow = process.env['ACTIONS_ID_TOKEN_REQUEST_URL'] !== undefined;
   // Only a workflow can sign a statement of provenance.
-  const provenance = process.env['ACTIONS_ID_TOKEN_REQUEST_URL'] === undefined ? [] : ['--provenance'];
+  const provenance = isWorkflow ? ['--provenance'] : [];
   const packages = {
     evenkeel: `evenkeel-${version}.tgz`,
     '@evenkeel/client': `evenkeel-client-${version}.tgz`,
@@ -55,24 +56,68 @@ function publishPackages(folder: ReleaseFolder): void {
         ['view', `${name}@${version}`, 'dist.integrity', '--prefer-online', ERRORS_ONLY],
         /E404/,
       ) || null;
-    publishOnce(`${name}@${version}`, found === null ? null : found === files[file], () =>
-      run('npm', ['publish', path, '--access', 'public', ERRORS_ONLY, ...provenance]),
-    );
+    publishOnce(`${name}@${version}`, found === null ? null : found === files[file], () => {
+      // npm would only say 404.
+      if (
+        isWorkflow &&
+        lookUp('npm', ['view', name, 'name', '--prefer-online', ERRORS_ONLY], /E404/) === null
+      )
+        throw new Refused(
+          `${name} does not exist on npm, and a trusted publisher cannot create it: see "The first release" in CONTRIBUTING.md`,
+        );
+      run('npm', ['publish', path, '--access', 'public', ERRORS_ONLY, ...provenance]);
+    });
   }
 }
 
+/** Publishes the image of each architecture under a tag of its own, and then the list of them under the version. */
 function publishImage(folder: ReleaseFolder): void {
   const { image, version } = folder.release;
   checkDestination(folder, image);
-  const source = `docker-archive:${folder.path('image.tar')}`;
-  const target = `docker://${image}:${version}`;
-  const tls = `tls-verify=${!isLocal(image)}`;
+  const tls = `--tls-verify=${!isLocal(image)}`;
+  const parts = ARCHITECTURES.map((architecture) => {
+    const name = `${image}:${version}-${architecture}`;
+    publishArchive(folder.path(`image-${architecture}.tar`), name);
+    return `${image}@${run('skopeo', ['inspect', tls, '--no-tags', '--format={{.Digest}}', `docker://${name}`])}`;
+  });
+  const name = `${image}:${version}`;
+  const found = lookUp('skopeo', ['inspect', '--raw', tls, `docker://${name}`], NOT_IN_REGISTRY);
+  const listedIn = (list: string): string[] =>
+    ((JSON.parse(list) as { manifests?: { digest: string }[] }).manifests ?? []).map(
+      ({ digest }) => `${image}@${digest}`,
+    );
+  publishOnce(name, found === null ? null : listedIn(found).join() === parts.join(), () => {
+    const scratch = mkdtempSync(join(tmpdir(), 'evenkeel-list-'));
+    const manifest = (...args: string[]): string =>
+      run('buildah', [
+        '--storage-driver=vfs',
+        '--root',
+        join(scratch, 'store'),
+        '--runroot',
+        join(scratch, 'run'),
+        'manifest',
+        ...args,
+      ]);
+    try {
+      manifest('create', 'list');
+      for (const part of parts) manifest('add', tls, 'list', `docker://${part}`);
+      // Only Docker's format keeps the health check.
+      manifest('push', tls, '--format=v2s2', '--all=false', 'list', `docker://${name}`);
+    } finally {
+      rmSync(scratch, { recursive: true, force: true });
+    }
+  });
+}
+
+function publishArchive(path: string, name: string): void {
+  const [source, target] = [`docker-archive:${path}`, `docker://${name}`];
+  const tls = `tls-verify=${!isLocal(name)}`;
   // The layers are compressed on their way, but the digest of the configuration covers their contents and stays the same.
   const idOf = (manifest: string): string =>
     (JSON.parse(manifest) as { config: { digest: string } }).config.digest;
   const found = lookUp('skopeo', ['inspect', '--raw', `--${tls}`, target], NOT_IN_REGISTRY);
   const isSame = found === null ? null : idOf(found) === idOf(run('skopeo', ['inspect', '--raw', source]));
-  publishOnce(`${image}:${version}`, isSame, () => run('skopeo', ['copy', `--dest-${tls}`, source, target]));
+  publishOnce(name, isSame, () => run('skopeo', ['copy', `--dest-${tls}`, source, target]));
 }
 
 function publishChart(folder: ReleaseFolder): void {
