@@ -211,22 +211,24 @@ async function timeRush(pool: pg.Pool, { port }: Started): Promise<string> {
   const document = JSON.stringify({ count: 0, seats });
   const insert = `INSERT INTO evenkeel_documents (resource, key, data) VALUES ('counters', $1, $2)`;
   await pool.query(insert, [RUSH.key, document]);
-  const agent = new Agent({ keepAlive: true });
+  const agent = new Agent({ keepAlive: true, maxFreeSockets: RUSH.callers });
+  const other = new Agent({ keepAlive: true });
   const all = (key: (n: number) => number, method: string): Promise<PromiseSettledResult<void>[]> =>
     Promise.allSettled(Array.from({ length: RUSH.callers }, (_, n) => ask(port, agent, method, key(n))));
   // The callers connect first, so that the wait for a connection is not measured.
   await all((n) => n, 'GET');
+  await ask(port, other, 'GET', 0);
   const beganMs = performance.now();
   const rush = { tookMs: 0 };
   const answers = all(() => RUSH.key, 'POST').finally(() => (rush.tookMs = performance.now() - beganMs));
   let longestMs = 0;
   for (let n = 0; rush.tookMs === 0; n++) {
     const askedMs = performance.now();
-    await ask(port, agent, 'POST', n % KEYS).catch(() => {});
+    await ask(port, other, 'POST', n % KEYS).catch(() => {});
     longestMs = Math.max(longestMs, performance.now() - askedMs);
   }
   const stored = (await answers).filter(({ status }) => status === 'fulfilled').length;
-  agent.destroy();
+  for (const each of [agent, other]) each.destroy();
   return (
     `Of ${RUSH.callers} callers who changed one document of ${Math.round(document.length / 1_000)} kB at once, ${stored} succeeded within ${Math.round(rush.tookMs)} ms. ` +
     `Meanwhile, a change of another key of that worker waited for ${Math.round(longestMs)} ms at most.`
