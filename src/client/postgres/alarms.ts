@@ -88,7 +88,7 @@ export class Alarms<Document> {
       running: new Map(),
       waiting: new Map(),
       unfinished: new Map(),
-      searchedAtMs: 0,
+      searchedAtMs: this.#options.clock.wallNow(),
     };
     this.#shards = documents.host.shards;
     this.#owned.set(shard, owned);

@@ -45,11 +45,25 @@ export class RowWriter {
     const write = { key, content, next: randomUUID() };
     this.#options.assertOwned(false);
     if (base === null) return this.#send(stored, write, () => this.#create(write), false);
-    // A deleted row has no version. Its absence counts as this delete only if the row was there just before, and if no
-    // other worker can have deleted it.
+    // A deleted row has no version. Its absence counts as this delete only if the row was there just before, if no other
+    // transaction was deleting it then, and if no other worker can have deleted it.
     const ownsAbsence = content === null && this.#options.isExclusive();
-    if (ownsAbsence && (await stored.reread())?.version !== base.version) return undefined;
+    if (ownsAbsence && !(await this.#untilFree(key, stored, base))) return undefined;
     return this.#replace(stored, write, base, ownsAbsence);
+  }
+
+  /** Waits until no transaction has locked the row. Returns `false` if it has another version by then. */
+  async #untilFree(key: string, stored: StoredRow, { version }: Row): Promise<boolean> {
+    const { rows, clock, waitMs, assertOwned } = this.#options;
+    const pauses = new Backoff(LOCKED_PAUSE);
+    const endMs = clock.now() + waitMs;
+    while (!(await rows.isFree(key, version))) {
+      if ((await stored.reread())?.version !== version) return false;
+      if (clock.now() >= endMs) throw this.#locked(key, `for ${waitMs} ms (waitMs)`);
+      await sleep(clock, pauses.next());
+      assertOwned(true);
+    }
+    return true;
   }
 
   async #replace(stored: StoredRow, write: Write, { version }: Row, ownsAbsence: boolean): Promise<Written> {
@@ -62,25 +76,28 @@ export class RowWriter {
     assertOwned(false);
     for (;;) {
       const row = await this.#send(stored, write, statement, ownsAbsence);
-      if (row !== undefined || last.outcome !== 'skipped' || (await stored.current())?.version !== version)
-        return row;
-      if (clock.now() >= endMs) throw this.#locked(write.key);
+      if (row !== undefined || last.outcome !== 'skipped') return row;
+      const present = await stored.current();
+      if (isOwn(present, write, ownsAbsence)) return writtenBy(write);
+      if (present?.version !== version) return undefined;
+      if (clock.now() >= endMs) throw this.#locked(write.key, `for ${waitMs} ms (waitMs)`);
       await sleep(clock, pauses.next());
-      assertOwned(true);
+      try {
+        assertOwned(true);
+      } catch {
+        throw this.#locked(write.key, 'until its shard left');
+      }
     }
   }
 
   async #send(
     stored: StoredRow,
-    { content, next }: Write,
+    write: Write,
     statement: () => Promise<boolean>,
     ownsAbsence: boolean,
   ): Promise<Written> {
-    const written = content && { json: content.json, alarmAtMs: content.alarmAtMs, version: next };
-    const isStored = async (): Promise<boolean> => {
-      const row = await stored.current();
-      return row === null ? ownsAbsence : row.version === next;
-    };
+    const written = writtenBy(write);
+    const isStored = async (): Promise<boolean> => isOwn(await stored.current(), write, ownsAbsence);
     try {
       if ((await stored.write(async () => ((await statement()) ? written : undefined))) !== undefined)
         return written;
@@ -106,9 +123,17 @@ export class RowWriter {
     }
   }
 
-  #locked(key: string): EvenkeelError {
-    const { resource, waitMs } = this.#options;
-    const message = `another transaction has locked the row of this key for ${waitMs} ms (waitMs), and the change is not stored`;
-    return new EvenkeelError('overloaded', message, { reason: 'key_busy', resource, key });
+  /** The lock may be that of this write's own first attempt, which a pool has repeated while it waits to commit. */
+  #locked(key: string, howLong: string): EvenkeelError {
+    const message = `a transaction has locked the row of this key ${howLong}. The change is not stored, unless the pool has repeated its statement`;
+    return new EvenkeelError('outcome_unknown', message, { resource: this.#options.resource, key });
   }
+}
+
+function writtenBy({ content, next }: Write): Row | null {
+  return content && { json: content.json, alarmAtMs: content.alarmAtMs, version: next };
+}
+
+function isOwn(row: Row | null, { next }: Write, ownsAbsence: boolean): boolean {
+  return row === null ? ownsAbsence : row.version === next;
 }

@@ -109,6 +109,11 @@ export class Rows {
       : this.#updateOne(update);
   }
 
+  /** Whether the row has this version, and no transaction has locked it. */
+  isFree(key: string, version: string): Promise<boolean> {
+    return this.#hasRow(this.#sql.findFree, [key, version]);
+  }
+
   /** Gives a shard a new token, so that no write with an earlier one takes effect any more. */
   async claim(shard: number): Promise<string> {
     const [row] = await this.#query<{ token: string }>(this.#sql.claim, [shard]);

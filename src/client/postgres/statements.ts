@@ -22,6 +22,7 @@ export type Statements = Readonly<
     | 'update'
     | 'updateUnlocked'
     | 'updateMany'
+    | 'findFree'
     | 'delete'
     | 'deleteUnlocked'
     | 'claim'
@@ -64,6 +65,7 @@ export function statementsFor(schema: string | undefined): Statements {
         FOR NO KEY UPDATE SKIP LOCKED) AS unlocked
       WHERE stored.ctid = unlocked.ctid AND stored.tableoid = unlocked.tableoid
       RETURNING sent.place::text, stored.version::text`,
+    findFree: `SELECT version::text FROM ${documents} WHERE ${KEY} AND version = $3 FOR UPDATE SKIP LOCKED`,
     delete: `${remove} RETURNING version::text`,
     deleteUnlocked: `${remove} AND ${isUnlocked('UPDATE')} RETURNING version::text`,
     claim: `INSERT INTO ${fences} (resource, shard) VALUES ($1, $2)

@@ -79,6 +79,8 @@ export class UnkindDatabase {
             ? this.#set(each, { json, alarm: null, version: next }).map(() => ({ place }))
             : [],
         );
+      case 'findFree':
+        return isCurrent ? [{}] : [];
       case 'delete':
       case 'deleteUnlocked':
         return isCurrent ? this.#set(key, undefined) : [];

@@ -198,3 +198,26 @@ describe('the changes of a store on an unkind database', () => {
     expect(new Set(changes.map(({ outcome }) => outcome))).toEqual(new Set(['stored']));
   });
 });
+
+describe('a locked row', () => {
+  it("does not make another program's delete count as the store's own", async () => {
+    const { clock, database, change, untilAnswered } = await start(1);
+    database.put('a', { items: [-1] });
+    database.locked.add('a');
+    const call = change('a', 'deletes');
+    await clock.advance(2_000);
+    database.rows.delete('a');
+    database.locked.delete('a');
+    await untilAnswered();
+    expect(call).toMatchObject({ outcome: 'stored', items: [] });
+  });
+
+  it('does not make a change count as not stored, since the lock may be that of its first attempt', async () => {
+    const { clock, database, change } = await start(1);
+    const calls = ['a', 'b', 'c'].map(
+      (key) => (database.put(key, { items: [] }), database.locked.add(key), change(key)),
+    );
+    for (const _ of range(620)) await clock.advance(1_000);
+    expect(calls.map(({ outcome }) => outcome).filter(Boolean)).toEqual(['perhaps']);
+  });
+});
