@@ -132,6 +132,19 @@ it('the settings of pods reach those of backups, restores and the test', () => {
   }
 });
 
+it("a job can do without the nodes' sidecar", () => {
+  const inject = (value: string) => ({ podAnnotations: { 'linkerd.io/inject': value } });
+  const manifests = render({ ...inject('enabled'), jobs: inject('disabled') });
+  const pods = [
+    find(manifests, 'StatefulSet', 'evenkeel').spec.template,
+    find(manifests, 'Pod', 'evenkeel-test'),
+  ];
+  expect(pods.map(({ metadata }) => metadata.annotations['linkerd.io/inject'])).toEqual([
+    'enabled',
+    'disabled',
+  ]);
+});
+
 it('shellcheck accepts the scripts of a restore', () => {
   const scripts = ['deploy/kubernetes/restore.sh', 'deploy/helm/evenkeel/files/restore-job.sh'];
   expect(runTool('shellcheck', scripts)).toBe('');

@@ -112,6 +112,12 @@ extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
 
+# For the pods of backups, restores and `helm test`, these override podAnnotations and podLabels. Use them to keep a mesh's
+# sidecar out, which would keep a job from ending.
+jobs:
+  podAnnotations: {}
+  podLabels: {}
+
 # These apply to the nodes, and to the pods of backups, restores and `helm test`. Of `affinity`, those get only nodeAffinity.
 podAnnotations: {}
 podLabels: {}

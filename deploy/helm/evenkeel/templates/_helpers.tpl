@@ -96,8 +96,9 @@ tolerations: {{- toYaml . | nindent 2 }}
 {{- define "evenkeel.jobMetadata" -}}
 {{- $root := first . }}
 {{- $own := include "evenkeel.releaseLabels" $root | fromYaml | merge (dict "app.kubernetes.io/component" (last .)) -}}
-labels: {{- merge $own $root.Values.podLabels | toYaml | nindent 2 }}
-{{- with $root.Values.podAnnotations }}
+{{- $jobs := $root.Values.jobs | default dict -}}
+labels: {{- merge $own ($jobs.podLabels | default dict) $root.Values.podLabels | toYaml | nindent 2 }}
+{{- with merge dict ($jobs.podAnnotations | default dict) ($root.Values.podAnnotations | default dict) }}
 annotations: {{- toYaml . | nindent 2 }}
 {{- end }}
 {{- end }}

@@ -47,7 +47,7 @@
 
   {{- $annotations := dig "metadata" "annotations" dict (lookup "v1" "Secret" $namespace (printf "%s-0-tls" $name)) }}
   {{- if and (ne .Values.tls.source "helm") (hasKey $annotations "evenkeel/issued-for") (not (hasKey $annotations "helm.sh/resource-policy")) }}
-    {{- fail "Helm would delete the keys that an earlier chart has made: upgrade with tls.source=helm first, and change it afterwards" }}
+    {{- fail "Helm would delete the keys that an earlier chart has made: upgrade with tls.source=helm first, and change it afterwards. If you manage these secrets yourself, annotate them with helm.sh/resource-policy=keep" }}
   {{- end }}
 
   {{- $needed := dict }}

@@ -21,24 +21,30 @@ export function addCanStop(noun: CliCommand, environment: CliEnvironment): void 
   const command = withWait(noun.command('can-stop <broker>'), 'the broker can stop')
     .description('check that shards stay served and writable without a broker; exit 10 if not')
     .example('broker can-stop b2', 'broker can-stop b2 --wait-timeout 10m');
-  clusterCommand(command, environment, async (session, { wait }: WaitOptions, [id = '']) => {
+  clusterCommand(command, environment, async (session, { wait, waitTimeout }: WaitOptions, [id = '']) => {
     const show = (data: Verdict): void => session.show({ data, text: () => verdictText(id, data) });
-    if (wait === true) return waitUntilCanStop(session, id, show);
+    if (wait === true) return waitUntilCanStop(session, id, waitTimeout !== undefined, show);
     const verdict = await session.client.call('broker.canStop', { id });
     show(verdict);
     if (!verdict.canStop) throw new CliExit(CANNOT_STOP);
   });
 }
 
-async function waitUntilCanStop(session: Session, id: string, show: (data: Verdict) => void): Promise<void> {
+async function waitUntilCanStop(
+  session: Session,
+  id: string,
+  hasLimit: boolean,
+  show: (data: Verdict) => void,
+): Promise<void> {
   let verdict: Verdict | undefined;
+  const refuseIfHopeless = (): void => refuseIfPermanent(verdict?.obstacles ?? [], `${id} cannot stop`);
   await waitUntil(session, {
     until: `${id} can stop`,
     async check() {
       verdict = await session.client.call('broker.canStop', { id });
-      // A hook stops the broker once this command ends, so the shards that waiting can help come first.
-      if (verdict.obstacles.every(({ permanent }) => permanent))
-        refuseIfPermanent(verdict.obstacles, `${id} cannot stop`);
+      // A hook stops the broker once this command ends, so the shards that waiting can help come first. Without a
+      // time limit, that could keep a script from its refusal for ever.
+      if (!hasLimit || verdict.obstacles.every(({ permanent }) => permanent)) refuseIfHopeless();
       const left = shardsIn(verdict.obstacles);
       return {
         done: verdict.canStop,
@@ -48,6 +54,9 @@ async function waitUntilCanStop(session: Session, id: string, show: (data: Verdi
     },
     reasons: async () => verdict?.obstacles.map(({ detail }) => detail) ?? [],
     afterwards: `do not stop ${id} yet`,
+  }).catch((error: unknown) => {
+    if (error instanceof EvenkeelError && error.code === 'deadline_exceeded') refuseIfHopeless();
+    throw error;
   });
   if (verdict !== undefined) show(verdict);
 }
