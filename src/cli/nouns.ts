@@ -134,7 +134,7 @@ export const NOUNS: readonly Noun[] = [
   {
     name: 'kafka',
     group: 'offline',
-    summary: "plan and run reassignments for Apache Kafka, through Kafka's own tools",
+    summary: 'plan and run reassignments for Apache Kafka',
     load: async () => (await import('./commands/kafka/command.ts')).defineKafka,
   },
   {

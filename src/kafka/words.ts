@@ -20,7 +20,7 @@ export function noteOn(code: Note['code'], text: string, names: readonly (string
 }
 
 export function inFlightText(partition: Partition): string {
-  return `a reassignment of ${nameOf(partition)} is in flight, so its replicas are the old and the new ones together. Wait until kafka-reassign-partitions --list shows none, and describe the topics again`;
+  return `a reassignment of ${nameOf(partition)} is in flight, so its replicas are the old and the new ones together. Wait until it has ended and describe the topics again, or leave the topic out with --exclude ${partition.topic}`;
 }
 
 /** The error for input that gives no safe plan. */

@@ -21,8 +21,9 @@ import { workerTimes } from '../../scripts/reference/times-reference.ts';
 
 type Section = readonly [page: string, name: string, generate: () => string | Promise<string>];
 
+const { unreachable: _notInFiles, ...brokersInFiles } = model.brokerFields;
 const ROWS = {
-  brokers: model.brokerFields,
+  brokers: brokersInFiles,
   resources: model.resourceFields,
   assignments: model.assignmentFields,
   moves: model.moveFields,

@@ -105,13 +105,14 @@ export function planReassignment(listing: Listing, options: PlanOptions): Plan {
 
 /**
  * Whether the plan leaves undone what was asked for. It may have only the repairs, although a live broker was to be emptied or
- * the factor to change. Or a cordon may keep a demoted broker the preferred leader of a partition.
+ * the factor to change. Or a cordon or a dead follower may keep a demoted broker the preferred leader of a partition.
  */
 export function putsRequestOff(
   { notes, brokers, scope }: Plan,
   { remove = [], replicationFactor }: PlanOptions,
 ): boolean {
-  if (scope.besideCordon.some(({ replicas }) => brokers.demoted.has(replicas[0]!))) return true;
+  if ([...scope.besideCordon, ...scope.outOfSync].some(({ replicas }) => brokers.demoted.has(replicas[0]!)))
+    return true;
   const asksForMore = replicationFactor !== undefined || remove.some((id) => brokers.live.has(id));
   return notes.some(({ code }) => code === 'repairs_only') && asksForMore;
 }

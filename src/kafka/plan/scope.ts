@@ -27,6 +27,8 @@ export interface Scope {
   readonly movable: ReadonlyMap<Partition, number>;
   /** The partitions that keep their replicas because one is on a cordoned broker. They can still have an election. */
   readonly besideCordon: readonly Partition[];
+  /** The partitions that stay as they are because a replica is down or lags. */
+  readonly outOfSync: readonly Partition[];
   readonly notes: readonly Note[];
 }
 
@@ -90,6 +92,7 @@ function collectScope(
   }
   const offline = byFate.get('offline')!;
   const besideCordon = byFate.get('besideCordon')!;
+  const outOfSync = byFate.get('outOfSync')!;
   const cordoned = brokersText(ascending(brokers.cordoned));
   const orUncordon = brokers.cordoned.size === 0 ? '' : `, or uncordon ${cordoned}`;
   const notes = [
@@ -106,8 +109,8 @@ function collectScope(
     ),
     ...noteOn(
       'out_of_sync',
-      'partitions with a replica out of sync stay as they are, since Kafka would not finish their reassignment. Plan again once they have caught up',
-      byFate.get('outOfSync')!.map(nameOf),
+      "partitions with a replica out of sync stay as they are, since a change could stall, and Kafka's tool refuses one that names a broker that is down. Plan again once they have caught up",
+      outOfSync.map(nameOf),
     ),
     ...noteOn(
       'cordoned',
@@ -145,7 +148,7 @@ function collectScope(
       options.replicationFactor === undefined ? topics.filter(hasMixedFactors).map(({ name }) => name) : [],
     ),
   ];
-  return { topics, movable, besideCordon, notes };
+  return { topics, movable, besideCordon, outOfSync, notes };
 }
 
 /**

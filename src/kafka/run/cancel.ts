@@ -57,7 +57,7 @@ interface Cancelling {
 
 /**
  * Cancels the moves that are safe to cancel, or else restores the order of cancelled ones. Returns whether
- * it has called a tool.
+ * it has done either.
  */
 async function cancelOrReorder(context: Context, cluster: Cluster, done: Cancelling): Promise<boolean> {
   const { admin, fullPolls, throttles, cordons, noteOnce } = context;
@@ -83,10 +83,7 @@ async function cancelOrReorder(context: Context, cluster: Cluster, done: Cancell
     `putting back the order of replicas, and so the preferred leaders: ${listed(orderable.map(nameOf))}`,
   );
   for (const move of orderable) done.reordered.set(nameOf(move), move);
-  const { cordoned } = await admin.execute(orderable.map(reversed), {
-    isAdditional: cluster.moving.size > 0,
-    throttleBytes: null,
-  });
+  const { cordoned } = await admin.execute(orderable.map(reversed), cluster.moving.size > 0);
   cordons.noteRefusals(orderable.map(reversed), cordoned);
   return true;
 }
@@ -94,7 +91,7 @@ async function cancelOrReorder(context: Context, cluster: Cluster, done: Cancell
 /** Returns why a move in flight is not cancelled, or `null` if it may be. */
 function whyItStays({ options }: Context, move: Move, cluster: Cluster): string | null {
   return partitionIn(cluster, move) === undefined
-    ? 'kafka-topics does not show their topic'
+    ? 'Kafka does not show their topic'
     : whyNotCancel(move, cluster, options);
 }
 

@@ -1,6 +1,6 @@
 import type { Clock } from '../../platform/clock.ts';
 import type { Move, Step, Steps } from '../steps.ts';
-import type { Admin } from './tools/admin.ts';
+import type { Admin } from './admin.ts';
 import type { Cordons } from './cordons.ts';
 import type { Elections } from './elections.ts';
 import type { Neighbours } from './throttle/neighbours.ts';

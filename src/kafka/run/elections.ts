@@ -3,9 +3,9 @@ import { counted } from '../../platform/text/counted.ts';
 import { nameOf } from '../model.ts';
 import type { Move, Steps } from '../steps.ts';
 import { listed } from '../words.ts';
-import type { Admin } from './tools/admin.ts';
+import type { Admin } from './admin.ts';
 import { isDown, partitionIn, type Cluster } from './polls/cluster.ts';
-import { ToolFailure } from './tools/failures.ts';
+import { CallFailure } from './call-failure.ts';
 import { assessProgress } from './partition-progress.ts';
 
 /** How often a partition's election is tried in a row, before it is left for the end of the run. */
@@ -16,7 +16,7 @@ const MOST_ELECTIONS = 3;
  * an election has worked.
  */
 export class Elections {
-  /** What the tool said when it last ran. */
+  /** What Kafka has said to the last election. */
   #lastAnswer = '';
   #actedOn: Cluster | null = null;
   readonly #admin: Admin;
@@ -51,13 +51,13 @@ export class Elections {
   check(moves: readonly Move[], cluster: Cluster): void {
     const failed = moves.filter((move) => this.#isDue(move, cluster)).map(nameOf);
     if (failed.length === 0 || this.#actedOn === null) return;
-    const message = `the replicas are in place, but kafka-leader-election has had no effect on ${listed(failed)}: ${this.#lastAnswer}`;
+    const message = `the replicas are in place, but ${this.#admin.names.elect} has had no effect on ${listed(failed)}: ${this.#lastAnswer}`;
     throw new EvenkeelError('unavailable', message, { partitions: failed });
   }
 
   /**
-   * Holds elections for these moves, and repeats those that have had no effect. Returns whether it has called
-   * the tool.
+   * Holds elections for these moves, and repeats those that have had no effect. Returns whether it has held
+   * one.
    */
   async electPreferred(moves: readonly Move[], cluster: Cluster): Promise<boolean> {
     // A poll that was taken before the last election cannot show its effect, so that election is not
@@ -77,7 +77,7 @@ export class Elections {
     try {
       this.#lastAnswer = await this.#admin.elect(due.map(([move]) => move));
     } catch (error) {
-      if (!(error instanceof ToolFailure)) throw error;
+      if (!(error instanceof CallFailure)) throw error;
       this.#lastAnswer = error.message;
     }
     return true;

@@ -4,7 +4,7 @@ import type { Move, Step } from '../steps.ts';
 import { listed } from '../words.ts';
 import { originIn, type Cluster } from './polls/cluster.ts';
 import type { Context, Outcome } from './context.ts';
-import { ToolFailure } from './tools/failures.ts';
+import { CallFailure } from './call-failure.ts';
 import { QuickPolls, type Waiting } from './polls/quick-poll.ts';
 import {
   describeCauses,
@@ -16,15 +16,13 @@ import {
   whyNotStart,
   type PartitionProgress,
 } from './partition-progress.ts';
+import { Streak, type Patience } from './polls/streak.ts';
 import { Submitter } from './submitter.ts';
 import { StepReport, type StepState } from './progress/step-report.ts';
 import { hiddenRateText, takenText, turnsText } from './throttle/rate-text.ts';
 
-/**
- * How many polls in a row must show an unexpected change before it counts. A broker may learn of a change a
- * moment late.
- */
-const POLLS_TO_BELIEVE = 3;
+/** For how long polls must show an unexpected change before it counts. A broker may learn of a change a moment late. */
+const TO_BELIEVE: Patience = { ms: 15_000, polls: 3 };
 
 /**
  * Brings the partitions of one step to their targets. It decides again at each full poll, so a failed call is
@@ -36,7 +34,7 @@ export class StepRun {
   readonly #report: StepReport;
   readonly #quickPolls: QuickPolls;
   readonly #submitter: Submitter;
-  #surprises = 0;
+  readonly #surprises: Streak;
   /** What the step waits for. It is set while there is nothing to do until the cluster changes. */
   #waiting: (Waiting & StepState) | null = null;
 
@@ -46,6 +44,7 @@ export class StepRun {
     this.#report = new StepReport(step, context);
     this.#quickPolls = new QuickPolls(context);
     this.#submitter = new Submitter(step, context);
+    this.#surprises = new Streak(TO_BELIEVE, context);
   }
 
   /**
@@ -60,11 +59,13 @@ export class StepRun {
     const { pace } = this.#context;
     for (let polls = 0; ; polls++) {
       const ended = await pace.retried(async (isFirstTry) => {
-        const cluster = (polls === 0 && isFirstTry ? seen : null) ?? (await this.#poll(topics));
+        const cluster =
+          (polls === 0 && isFirstTry ? seen : null) ?? (await pace.timed(() => this.#poll(topics)));
         return cluster !== null && (await this.#advance(cluster)) ? cluster : null;
       });
       if (ended !== null) return ended;
-      await pace.pause(this.#waiting === null ? this.#submitter.repeats + this.#surprises - 1 : polls);
+      if (this.#waiting !== null) await pace.pauseWhileWaiting(polls);
+      else await pace.pauseAfterPoll(this.#submitter.repeats + this.#surprises.polls - 1);
     }
   }
 
@@ -99,6 +100,8 @@ export class StepRun {
     const moving = of('moving');
     this.#submitter.sawInFlight(moving);
     for (const move of of('done')) this.#end(move, this.#submitter.submitted.has(move) ? 'moved' : 'found');
+    // The progress must count the bytes of the partitions that it calls arrived.
+    if (of('done').length > 0 && moving.length > 0) context.meter.sample(context.clock.now());
     this.#judgeGone(of('gone'), cluster);
     const isClear = this.#judgeChanged(of('changed'), cluster);
     this.#judgeCordons(of('pending'), cluster);
@@ -118,14 +121,14 @@ export class StepRun {
     const opposite = ready.filter((move) => cluster.moving.has(nameOf(move)));
     if (opposite.length > 0) {
       await this.#submitter.cancel(opposite, cluster);
-    } else if (await this.#submitter.start(ready, moving, cluster)) {
+    } else if ((await this.#submitter.start(ready, moving, cluster)) === 'started') {
       this.#wait({
         cluster,
         moving,
         ready,
         obstacles,
         isBehindOthers: taken !== null || this.#othersInTheWay(unstarted, cluster).length > 0,
-        isSure: isClear || this.#surprises >= POLLS_TO_BELIEVE,
+        isSure: isClear || this.#surprises.isLongEnough,
       });
     }
     return false;
@@ -164,18 +167,18 @@ export class StepRun {
   }
 
   /**
-   * Skips the moves whose topics are gone. A hidden topic raises a `ToolFailure`, which is retried, because a
+   * Skips the moves whose topics are gone. A hidden topic raises a `CallFailure`, which is retried, because a
    * topic that is being deleted seems hidden for a moment.
    */
   #judgeGone(gone: readonly Move[], { hidden, unseen, moving }: Cluster): void {
-    const { options, noteOnce } = this.#context;
+    const { admin, options, noteOnce } = this.#context;
     for (const move of gone) {
       const { topic } = move;
       // A deleted topic has no move in flight, so an unlisted topic with such a move must be hidden.
       const isHidden = hidden.has(topic) || (unseen.has(topic) && moving.has(nameOf(move)));
       const why = `the brokers have topic ${topic}, but it is not listed. The user of --command-config must be allowed to describe it`;
       if (isHidden && (options.keepGoing !== true || moving.has(nameOf(move))))
-        throw new ToolFailure('kafka-topics --describe', why);
+        throw new CallFailure(admin.names.topics, why);
       const how = unseen.has(topic)
         ? 'was deleted, or may not be described by this user'
         : 'was deleted or created again';
@@ -206,12 +209,12 @@ export class StepRun {
    */
   #judgeChanged(changed: readonly Move[], cluster: Cluster): boolean {
     const { options, noteOnce } = this.#context;
-    this.#surprises = changed.length === 0 ? 0 : this.#surprises + 1;
+    this.#surprises.see(changed.length > 0);
     if (changed.length === 0) return true;
     // An election step skips changed partitions. It moves no replica, so the rest of the plan does not depend
     // on it.
     const skips = this.#step.kind === 'election';
-    if (this.#surprises < POLLS_TO_BELIEVE && !skips) return false;
+    if (!this.#surprises.isLongEnough && !skips) return false;
     const [first, ...others] = changed;
     const more = others.length === 0 ? '' : `. These differ too: ${listed(others.map(nameOf))}`;
     const text = `somebody has changed or cancelled a partition: ${changeText(first!, cluster)}${more}`;

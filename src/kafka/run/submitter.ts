@@ -2,13 +2,14 @@ import { EvenkeelError } from '../../errors.ts';
 import { groupBy, nameOf } from '../model.ts';
 import type { Move, Step } from '../steps.ts';
 import { listed } from '../words.ts';
-import type { Executed } from './tools/admin.ts';
-import { MOST_CALLS_PER_POLL, nextChangesBesideOthers, POLLS_TO_CONFIRM } from './throttle/beside-others.ts';
+import type { Executed } from './admin.ts';
+import { hasStaleSettings, needsConfirming, nextActions, type Action, type Sharing } from './next-actions.ts';
+import { Streak } from './polls/streak.ts';
+import { TO_CONFIRM } from './throttle/beside-others.ts';
 import type { Cluster } from './polls/cluster.ts';
 import type { Context, RatesInForce } from './context.ts';
 import { warningsOfCancel } from './partition-progress.ts';
 import { brokersOf, foreignRateNotes, rateText } from './throttle/rate-text.ts';
-import { isList } from './throttle/settings.ts';
 import type { Rate } from './throttle/broker-rates.ts';
 import type { Change, ThrottlePlan } from './throttle/throttle-plan.ts';
 
@@ -16,15 +17,15 @@ import type { Change, ThrottlePlan } from './throttle/throttle-plan.ts';
 const MOST_CALLS_WITHOUT_EFFECT = 5;
 const STAYS_THROTTLED =
   'without kafka-configs, finished partitions stay throttled while anything is in flight, and their producers take from the rate';
+const CONFIRMING =
+  'before the run copies on further brokers, it watches for a minute or so that no other run takes them too';
 
-/** One call of `kafka-reassign-partitions --execute`. */
-interface Execution {
+/** The moves of a step at one poll. */
+interface Batch {
   readonly pending: readonly Move[];
-  /** The moves in flight, and the pending ones. */
-  readonly moves: readonly Move[];
+  readonly moving: readonly Move[];
+  readonly cluster: Cluster;
   readonly plan: ThrottlePlan;
-  /** The throttle that the call sets, or `null` if it only starts moves. */
-  readonly throttle: ThrottlePlan['byExecute'];
 }
 
 /**
@@ -40,14 +41,15 @@ export class Submitter {
   readonly #context: Context;
   #isAnnounced = false;
   #mayVerify = true;
-  /** How many polls in a row have shown all entries of the pending moves, and none of another run on their brokers. */
-  #confirmations = 0;
+  /** The polls that have shown all entries of the pending moves, and none of another run on their brokers. */
+  readonly #confirmations: Streak;
   /** The last call that was meant to change the cluster, and how often in a row it was made. */
   #lastCall = { text: '', count: 0 };
 
   constructor(step: Step, context: Context) {
     this.#step = step;
     this.#context = context;
+    this.#confirmations = new Streak(TO_CONFIRM, context);
   }
 
   /** How often in a row the same call has been made. */
@@ -64,111 +66,93 @@ export class Submitter {
     const { admin, noteOnce } = this.#context;
     noteOnce(`cancelling what moves the other way: ${listed(moves.map(nameOf))}`);
     for (const warning of warningsOfCancel(moves, cluster)) noteOnce(warning);
-    await this.#call('kafka-reassign-partitions --cancel', moves.map(nameOf), () => admin.cancel(moves));
+    await this.#call(admin.names.cancel, moves.map(nameOf), () => admin.cancel(moves));
   }
 
   /**
-   * Starts the pending moves, and brings the throttle of all moves up to date.
-   * @returns `false` if it has only changed settings. The copies start only after a poll has confirmed those
-   * settings.
+   * Takes the next steps towards having the pending moves in flight, and the throttle of all moves up to date.
+   * @returns `started` if the step can now wait for its copies, or `unsettled` if a poll must first show what has changed.
    */
-  async start(pending: readonly Move[], moving: readonly Move[], cluster: Cluster): Promise<boolean> {
-    const { throttles, rate, neighbours } = this.#context;
+  async start(
+    pending: readonly Move[],
+    moving: readonly Move[],
+    cluster: Cluster,
+  ): Promise<'started' | 'unsettled'> {
+    const { throttles, rate, noteOnce } = this.#context;
     const moves = [...moving, ...pending];
     await rate.save();
     if (!this.#isAnnounced) await throttles.adopt(moving, cluster);
     const plan = throttles.compare(moves, cluster);
     await throttles.forgetRates(cluster, plan.rates);
     if (moves.length > 0) this.#announce(pending, moving, plan);
-    const { changes, returns, byExecute } = plan;
 
-    const isShared = neighbours.areExpected && cluster.brokers !== null;
-    if (isShared && !(await this.#throttleBesideOthers(plan, { moving, pending }, cluster))) return false;
-
-    // The settings of finished moves go all at once by `--verify` if that is safe, or else one by one.
-    const isCleared = returns.length + plan.leftovers.length > 0 && (await this.#clearAtOnce(cluster));
-    // After `--verify`, another poll is needed unless `--execute` follows, which sets everything that the
-    // batch needs.
-    if (isCleared && byExecute === null) return false;
-    const leftovers = isCleared || cluster.brokers === null ? [] : plan.leftovers;
-    const altered = isCleared ? [] : byExecute === null ? nextChanges({ ...plan, leftovers }) : returns;
-    if (altered.length > 0) await this.#alter(altered);
-    // If the run has only given a few brokers their old rates back, the last poll is still fresh enough for
-    // `--execute`.
-    const isBrief = new Set(altered.map(({ name }) => name)).size <= MOST_CALLS_PER_POLL;
-    if (altered.length > 0 && !(byExecute !== null && pending.length > 0 && isBrief)) return false;
-
-    const throttle = isCleared || changes.length > 0 ? byExecute : null;
-    if (throttle === null && pending.length === 0) {
-      if (leftovers.length > 0) return this.#alter(leftovers);
-      this.#lastCall = { text: '', count: 0 };
-      return true;
+    const batch = { pending, moving, cluster, plan };
+    const mayClear = this.#mayVerify && hasStaleSettings(plan) && throttles.canClearAtOnce(cluster);
+    if (cluster.brokers === null && hasStaleSettings(plan) && !mayClear) noteOnce(STAYS_THROTTLED);
+    const sharing = this.#sharing(batch);
+    const actions = nextActions({ cluster, plan, hasPending: pending.length > 0, mayClear, sharing });
+    if (actions.length === 0) this.#lastCall = { text: '', count: 0 };
+    let isStarted = actions.length === 0;
+    for (const action of actions) {
+      // If a call has only set the throttle, the step polls again soon, so that a copy does not run long without one.
+      if (action.type === 'execute')
+        isStarted = (await this.#execute(batch, action.throttle)) && pending.length > 0;
+      else await this.#prepare(action, cluster);
     }
-    const isAccepted = await this.#execute({ pending, moves, plan, throttle }, cluster);
-    // The entries of the last batch are removed only after the new ones are set. Otherwise another run could
-    // take a broker in between.
-    if (leftovers.length > 0) await throttles.alter(leftovers);
-    // If only the throttle was set, the caller polls again soon, so that a copy does not run long without a
-    // throttle.
-    return pending.length > 0 && isAccepted;
+    return isStarted ? 'started' : 'unsettled';
   }
 
-  /** Takes one step towards the throttle of the plan, as `beside-others.ts` describes. Returns whether it is in place. */
-  async #throttleBesideOthers(
-    plan: ThrottlePlan,
-    { moving, pending }: Record<'moving' | 'pending', readonly Move[]>,
-    cluster: Cluster,
+  #sharing({ pending, moving, cluster, plan }: Batch): Sharing | null {
+    const { neighbours, throttles } = this.#context;
+    if (!neighbours.areExpected || cluster.brokers === null) return null;
+    const owned = new Set(throttles.compare(moving, cluster).rates.map(({ name }) => name));
+    this.#confirmations.see(needsConfirming(plan, owned));
+    return {
+      owned,
+      isSteady: moving.length > 0 || neighbours.areSteadyAround(pending),
+      isConfirmed: this.#confirmations.isLongEnough,
+    };
+  }
+
+  async #prepare(action: Exclude<Action, { type: 'execute' }>, cluster: Cluster): Promise<void> {
+    const { admin, throttles, noteOnce } = this.#context;
+    switch (action.type) {
+      case 'wait':
+        return noteOnce(CONFIRMING);
+      case 'clear':
+        this.#mayVerify = false;
+        return void (await throttles.clearAtOnce(cluster));
+      case 'trim':
+        return throttles.alter(action.changes, cluster);
+      case 'alter': {
+        const alter = (): Promise<void> => throttles.alter(action.changes, cluster);
+        return this.#call(admin.names.alter, action.changes.map(settingText), alter, action.changes);
+      }
+    }
+  }
+
+  /** Starts the pending moves, and with a throttle also sets that for all moves. Returns whether Kafka has refused none. */
+  async #execute(
+    { pending, moving, cluster, plan }: Batch,
+    throttle: ThrottlePlan['byExecute'],
   ): Promise<boolean> {
-    const owned = new Set(this.#context.throttles.compare(moving, cluster).rates.map(({ name }) => name));
-    const lists = [...plan.changes.filter(isList), ...plan.leftovers];
-    const rates = plan.changes.filter((change) => !isList(change));
-    const takesBrokers = plan.rates.some(({ name }) => !owned.has(name));
-    const isAdding = lists.some(({ values }) => values.length > 0);
-    this.#confirmations = isAdding || !takesBrokers ? 0 : this.#confirmations + 1;
-    // A copy in flight gets its rate at once.
-    const urgent = rates.filter(({ name }) => owned.has(name));
-    const isEntering = isAdding && moving.length === 0 && plan.leftovers.length === 0;
-    if (isEntering && !this.#context.neighbours.areSteadyAround(pending)) return false;
-    const changes =
-      urgent.length > 0 ? urgent : nextChangesBesideOthers([...plan.returns, ...lists], cluster);
-    if (changes.length > 0) return this.#alter(changes);
-    if (takesBrokers && this.#confirmations < POLLS_TO_CONFIRM) return false;
-    return rates.length === 0 || this.#alter(rates);
-  }
-
-  /** Returns `false`, because only a poll can confirm the changes. */
-  async #alter(changes: readonly Change[]): Promise<false> {
-    const alter = (): Promise<void> => this.#context.throttles.alter(changes);
-    await this.#call('kafka-configs --alter', changes.map(settingText), alter, changes);
-    return false;
-  }
-
-  /** Tries to remove all throttle settings with one call of `--verify`. Returns whether it has. */
-  async #clearAtOnce(cluster: Cluster): Promise<boolean> {
-    const isCleared = this.#mayVerify && (await this.#context.throttles.clearAtOnce(cluster));
-    if (isCleared) this.#mayVerify = false;
-    else if (cluster.brokers === null) this.#context.noteOnce(STAYS_THROTTLED);
-    return isCleared;
-  }
-
-  /** Calls `--execute`, which starts the pending moves, and with a throttle also sets it for all moves. Returns whether Kafka has refused none. */
-  async #execute({ pending, moves, plan, throttle }: Execution, cluster: Cluster): Promise<boolean> {
     const { admin, fullPolls, throttles, neighbours, cordons } = this.#context;
     for (const move of pending) this.submitted.add(move);
     fullPolls.isInFlight = true;
     // `--execute --throttle` would overwrite the rates of a reassignment that has begun since the poll.
-    // Without `--additional`, Kafka's tool refuses in that case.
+    // Unless it is additional, the call is refused in that case.
     const isAdditional = cluster.moving.size > 0 || (neighbours.areExpected && throttle === null);
-    const how = { isAdditional, throttleBytes: throttle?.bytes ?? null };
     // Existing rates that already fit are recorded too. Otherwise a later run would think that the batch was
     // started by hand.
     const settings = throttle?.settings ?? plan.rates.filter(({ before }) => before !== undefined);
     const execute = (): Promise<Executed> =>
-      throttles.make(settings, () => admin.execute(throttle === null ? pending : moves, how));
+      throttle === null
+        ? admin.execute(pending, isAdditional)
+        : admin.shortcuts!.executeThrottled([...moving, ...pending], isAdditional, throttle.bytes);
     const { isTaken, cordoned } = await this.#call(
-      'kafka-reassign-partitions --execute',
+      admin.names.execute,
       pending.length > 0 ? pending.map(nameOf) : plan.changes.map(settingText),
-      execute,
+      () => throttles.make(settings, execute),
     );
     cordons.noteRefusals(pending, cordoned);
     if (isTaken) for (const move of pending) this.started.add(move);
@@ -215,18 +199,18 @@ export class Submitter {
   }
 
   /**
-   * Makes a call that should change `things`. An exit code does not prove an effect, so repeats of the same
+   * Makes a call that should change `things`. An answer does not prove an effect, so repeats of the same
    * call are counted, and too many stop the run.
    */
   async #call<T>(
-    tool: string,
+    name: string,
     things: readonly string[],
     call: () => Promise<T>,
     changes: readonly Change[] = [],
   ): Promise<T> {
-    const text = [tool, ...things, ...changes.map(({ value }) => value)].join();
+    const text = [name, ...things, ...changes.map(({ value }) => value)].join();
     const count = text === this.#lastCall.text ? this.#lastCall.count : 0;
-    const problem = `${tool} reports no error, but has had no effect on ${listed(things)}`;
+    const problem = `${name} reports no error, but has had no effect on ${listed(things)}`;
     if (count === MOST_CALLS_WITHOUT_EFFECT)
       throw new EvenkeelError('unavailable', `${problem}, in ${count} tries`);
     if (count > 0) this.#context.noteOnce(`${problem}. The run tries again`);
@@ -234,18 +218,6 @@ export class Submitter {
     this.#lastCall = { text, count: count + 1 };
     return result;
   }
-}
-
-/**
- * Returns the changes that a run on its own makes before the next poll. Rates go back before their entries go. A rate that is
- * already there may belong to a run whose entries the last poll has not shown, so a poll of all topics comes before it is replaced.
- */
-function nextChanges({ changes, returns, leftovers }: ThrottlePlan): Change[] {
-  const lists = changes.filter(isList);
-  const rates = changes.filter((change) => !isList(change));
-  const mustLook =
-    lists.some(({ values }) => values.length > 0) && rates.some(({ before }) => before !== undefined);
-  return [...returns, ...lists, ...leftovers, ...(mustLook ? [] : rates)];
 }
 
 function settingText({ type, name, key }: Change): string {

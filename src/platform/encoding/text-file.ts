@@ -19,8 +19,21 @@ export function sourceOf(path: string): string {
  * @throws EvenkeelError `not_found`, `invalid_argument`, or `limit_exceeded` as soon as it has more than `maxBytes`
  */
 export async function readTextFile(path: string, maxBytes: number = MAX_FILE_BYTES): Promise<string> {
+  return decodeText(await readUserFile(path, maxBytes, { isText: true }), sourceOf(path));
+}
+
+/** Like `readTextFile`, for a file that may be binary. */
+export function readBinaryFile(path: string, maxBytes: number): Promise<Buffer> {
+  return readUserFile(path, maxBytes, { isText: false });
+}
+
+async function readUserFile(
+  path: string,
+  maxBytes: number,
+  { isText }: { isText: boolean },
+): Promise<Buffer> {
   try {
-    return decodeText(await readBytes(path, maxBytes), sourceOf(path));
+    return await readBytes(path, maxBytes, isText);
   } catch (error) {
     if (error instanceof EvenkeelError) throw error;
     const { code = String(error) } = error as NodeJS.ErrnoException;
@@ -30,7 +43,7 @@ export async function readTextFile(path: string, maxBytes: number = MAX_FILE_BYT
   }
 }
 
-async function readBytes(path: string, maxBytes: number): Promise<Buffer> {
+async function readBytes(path: string, maxBytes: number, isText: boolean): Promise<Buffer> {
   const stats = path === '-' ? null : await stat(path);
   if (stats?.isFile() === true) {
     checkSize(path, stats.size, maxBytes);
@@ -44,7 +57,7 @@ async function readBytes(path: string, maxBytes: number): Promise<Buffer> {
     bytes += chunk.length;
     checkSize(path, bytes, maxBytes);
     chunks.push(chunk);
-    if (chunk.includes(ZEROS)) break;
+    if (isText && chunk.includes(ZEROS)) break;
   }
   return Buffer.concat(chunks);
 }

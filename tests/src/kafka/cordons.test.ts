@@ -4,6 +4,7 @@ import { runCli } from '../../support/worlds/cli.ts';
 import { describeText, topic } from './support/clusters.ts';
 import { FakeKafka, isMoving } from './support/fake-kafka.ts';
 import { Operator } from './support/runs.ts';
+import { describeBothWays } from './support/ways.ts';
 
 const KEY = 'cordoned.log.dirs';
 const START = topic('t', '1,4 4,2 3,4 4,1 5,2 1,2');
@@ -31,7 +32,7 @@ describe('a broker counts as cordoned', () => {
   });
 });
 
-describe('a cordoned broker', () => {
+describeBothWays('a cordoned broker', () => {
   const cli = (...args: string[]) =>
     runCli(['kafka', ...args, '--topics', 'topics.txt', '--no-racks'], {
       files: { 'topics.txt': describeText(START) },
@@ -84,10 +85,10 @@ describe('a cordoned broker', () => {
   });
 });
 
-describe.each([
-  { kafkaName: 'that refuses every target with a cordoned broker', letsCordonedKeep: false },
-  { kafkaName: 'up to 4.3.1', letsCordonedKeep: true },
-])('a Kafka $kafkaName', ({ letsCordonedKeep }) => {
+describeBothWays('a Kafka that refuses every target with a cordoned broker', () => testCordons(false));
+describeBothWays('a Kafka up to 4.3.1', () => testCordons(true));
+
+function testCordons(letsCordonedKeep: boolean): void {
   function clusterWith(cordoned: readonly number[]): FakeKafka {
     const kafka = new FakeKafka([1, 2, 3, 4, 5, 6], topic('t', '1,4,5 4,2,3 5,3,4 4,1,2 5,2,6 1,2,6'));
     kafka.letsCordonedKeep = letsCordonedKeep;
@@ -139,6 +140,16 @@ describe.each([
     expect([namesOn(kafka, 4), kafka.settings]).toEqual([refused.sort(), []]);
     expect(operator.callsOf('--execute').length).toBeLessThanOrEqual(operator.plan.steps.length);
   });
+}
+
+it('a plan fails if a dead follower keeps a demoted broker from giving up a leadership', async () => {
+  const rows = [{ ...topic('t', '1,2,3')[0]!, isr: [1, 2] }, ...topic('u', '2,1')];
+  const plan = (id: string) =>
+    runCli(['kafka', 'plan', '--demote', id, '--topics', 't', '--racks', '1=a,2=b'], {
+      files: { t: describeText(rows) },
+    });
+  expect(await plan('1')).toMatchObject({ code: 4, out: expect.stringContaining('t-0') });
+  expect(await plan('2')).toMatchObject({ code: 0 });
 });
 
 it('a demoted broker is not elected for a partition that a cordon leaves alone', () => {

@@ -5,7 +5,7 @@ import { definePlan } from './plan.ts';
 import { defineRun } from './run.ts';
 import { defineAssign } from './assign.ts';
 
-/** Defines `kafka`, which plans from the output of Kafka's tools, and runs a plan through them (`docs/guides/kafka.md`). */
+/** Defines `kafka`, which plans reassignments for a Kafka cluster, and runs them (`docs/guides/kafka.md`). */
 export function defineKafka(kafka: CliCommand, environment: CliEnvironment): void {
   defineLevels(kafka.command('levels'), environment);
   definePlan(kafka.command('plan'), environment);

@@ -1,16 +1,16 @@
 import { InvalidArgumentError, Option } from 'commander';
 import {
-  askCluster,
   cordonedAmong,
   readBrokerConfigs,
-  TOOL_INPUTS,
-  type ToolInput,
+  LISTINGS,
+  type ListingName,
   MAX_BROKER_ID,
   RACK_POLICIES,
   readBrokers,
   readLoads,
   readLogDirs,
   readTopics,
+  withClient,
   type BrokerOptions,
   type Listing,
   type Loads,
@@ -21,11 +21,11 @@ import {
 import { sourceOf } from '../../../platform/encoding/text-file.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
-import { addToolOptions, toolOptionsOf, type ToolFlags } from './tools.ts';
+import { addConnectionOptions, connectionOf, type ConnectionFlags } from './connection.ts';
 import { parsePositive } from '../../framework/arguments.ts';
 
 /** The options that describe the cluster. */
-export interface InputOptions extends ToolFlags {
+export interface InputOptions extends ConnectionFlags {
   readonly bootstrapServer?: string;
   readonly topics?: string;
   readonly brokers?: string;
@@ -44,7 +44,7 @@ export interface Inputs extends BrokerOptions {
   readonly onDisk: ReadonlyMap<number, Sizes> | undefined;
   readonly minInsyncReplicas: number | undefined;
   readonly loads: Loads | undefined;
-  /** What Kafka's tools have printed with `--bootstrap-server`, keyed by the file in which it is saved. */
+  /** The listings that the cluster has given, keyed by the file in which each is saved. */
   readonly printed: ReadonlyMap<string, string>;
 }
 
@@ -71,9 +71,9 @@ export function addSourceOptions(command: CliCommand): CliCommand {
     .addOption(topicsOption().conflicts('bootstrapServer'))
     .option(
       '--bootstrap-server <host:port>',
-      "read the topics, brokers and sizes with Kafka's tools, in place of files",
+      'read the topics, brokers and sizes from this Kafka broker, in place of files',
     );
-  return addToolOptions(command);
+  return addConnectionOptions(command);
 }
 
 /** Like `addSourceOptions`, and one of the two sources is required. */
@@ -149,13 +149,13 @@ export async function readInputs(
     path === undefined ? undefined : reader(await environment.readText(path), sourceOf(path));
   const texts = await askedFor(options, environment, leniency);
   const get = async <T>(
-    input: Exclude<ToolInput, 'configs'>,
+    input: Exclude<ListingName, 'configs'>,
     reader: (text: string, source: string) => T,
   ) => {
     const text = texts.get(input);
     return text === undefined
       ? read(options[input], reader)
-      : reader(text, `the output of ${TOOL_INPUTS[input].tool}`);
+      : reader(text, `the cluster's listing (${LISTINGS[input].tool})`);
   };
   const listing = (await get('topics', (text, source) => readTopics(text, source, leniency))) ?? NO_TOPICS;
   const list = await get('brokers', readBrokers);
@@ -163,7 +163,7 @@ export async function readInputs(
   const found = cordonedAmong(readBrokerConfigs(texts.get('configs') ?? ''), directories?.paths);
   return {
     printed: new Map(
-      [...texts].flatMap(([input, text]) => (input === 'configs' ? [] : [[TOOL_INPUTS[input].file, text]])),
+      [...texts].flatMap(([input, text]) => (input === 'configs' ? [] : [[LISTINGS[input].file, text]])),
     ),
     listing: { ...listing, notes: [...listing.notes, ...(directories?.notes ?? [])] },
     list,
@@ -183,13 +183,15 @@ async function askedFor(
   options: InputOptions,
   environment: CliEnvironment,
   leniency: Leniency,
-): Promise<Map<ToolInput, string>> {
+): Promise<Map<ListingName, string>> {
   const { bootstrapServer } = options;
   if (bootstrapServer === undefined) return new Map();
-  const wanted = (Object.keys(TOOL_INPUTS) as ToolInput[]).filter((input) =>
+  const wanted = (Object.keys(LISTINGS) as ListingName[]).filter((input) =>
     input === 'configs' ? leniency.mayLackCordons !== true : options[input] === undefined,
   );
-  return askCluster(wanted, { ...toolOptionsOf({ ...options, bootstrapServer }, environment), ...leniency });
+  const { way, hint, options: clientOptions } = connectionOf({ ...options, bootstrapServer }, environment);
+  if (hint !== null) clientOptions.note(hint);
+  return withClient(way, clientOptions, (client) => client.list(wanted, leniency.mayHaveNoTopic === true));
 }
 
 export function noteLines(notes: readonly Note[]): string[] {

@@ -41,9 +41,7 @@ export function defineLevels(command: CliCommand, environment: CliEnvironment): 
     .addOption(logDirsOption())
     .addOption(loadOption())
     .addOption(minInSyncOption())
-    .addOption(
-      new Option('--out <dir>', "save what Kafka's tools have printed in this directory").conflicts('topics'),
-    )
+    .addOption(new Option('--out <dir>', "save the cluster's listings in this directory").conflicts('topics'))
     .addOption(outputOption('wide'))
     .action(async ({ out }: { out?: string }) => {
       const { listing, printed, ...options } = await readInputs(command, environment, {

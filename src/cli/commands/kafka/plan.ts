@@ -38,12 +38,12 @@ import {
   zonePolicyOption,
 } from './inputs.ts';
 import { summaryText } from './summary-text.ts';
-import type { ToolFlags } from './tools.ts';
+import type { ConnectionFlags } from './connection.ts';
 
 /** The entry file of this program, which `run.sh` starts. */
 const MAIN = fileURLToPath(new URL('../../../main.js', import.meta.url));
 
-interface Options extends Omit<PlanOptions, 'racks'>, ToolFlags {
+interface Options extends Omit<PlanOptions, 'racks'>, ConnectionFlags {
   readonly bootstrapServer?: string;
   readonly out?: string;
   readonly throttle?: number;
@@ -153,9 +153,10 @@ export function definePlan(command: CliCommand, environment: CliEnvironment): vo
 }
 
 /** Returns the options with which the run reaches the cluster that the plan was read from. */
-function connectionText({ bootstrapServer, kafkaBin, commandConfig }: Options): string | undefined {
+function connectionText({ bootstrapServer, via, kafkaBin, commandConfig }: Options): string | undefined {
   const flags = {
     '--bootstrap-server': bootstrapServer,
+    '--via': via,
     '--kafka-bin': kafkaBin,
     '--command-config': commandConfig,
   };

@@ -24,7 +24,12 @@ const ABANDONED_AFTER_MS = 10 * 60_000;
 
 /** The files that a run writes. */
 export interface Workspace {
-  /** Saves the JSON for one call of a tool, and returns its path. */
+  /**
+   * Call this before a change of the cluster. The process may have been suspended for so long that its lock was taken.
+   * @throws EvenkeelError `directory_in_use`
+   */
+  checkLock(): void;
+  /** Checks the lock, saves the JSON for one call of a tool, and returns its path. */
   request(json: string): string;
   /** The record of the throttle settings that runs of this plan have made; `null` if there are none. */
   readClaims(): { readonly text: string; readonly source: string } | null;
@@ -61,10 +66,13 @@ export function openWorkspace(
       // The error is ignored here, since the next write to the directory reports it.
     }
   }, RENEW_EVERY_MS).unref();
+  const checkLock = (): void => {
+    if (!isOwn()) throw inUse(lock, 'another process');
+  };
   return {
+    checkLock,
     request(json) {
-      // This process may have been suspended for so long that its lock was taken.
-      if (!isOwn()) throw inUse(lock, 'another process');
+      checkLock();
       write(request, json, 'w');
       return request;
     },

@@ -6,11 +6,11 @@ import { topicsOf, type Steps } from '../../steps.ts';
 import { brokersText, listed } from '../../words.ts';
 import { isDown, type Cluster } from '../polls/cluster.ts';
 import type { Context } from '../context.ts';
-import { ToolFailure } from '../tools/failures.ts';
+import { CallFailure } from '../call-failure.ts';
 import { hasTopic } from '../partition-progress.ts';
 
 /**
- * How often the log directories are polled before a leftover counts. A broker deletes a replica only a moment
+ * How often the log directories are polled before a leftover counts, with pauses that double. A broker deletes a replica only a moment
  * after the move has ended.
  */
 const MOST_POLLS = 4;
@@ -52,10 +52,10 @@ export async function confirmEmptiedBrokers(
   if (ids.length === 0) return { emptied: [], demoted: [], notes: [] };
   const logDirs = await readLogDirs(goal, cluster, context);
   const doubts = new Map(ids.map((id) => [id, doubtAbout(id, logDirs, cluster)]));
-  const topics = `the ${counted(cluster.topics.size, 'topic')} that kafka-topics shows`;
+  const topics = `the ${counted(cluster.topics.size, 'topic')} that Kafka lists`;
   const noteOn = (id: number, seen: string): Note[] => {
     const doubt = doubts.get(id) ?? null;
-    const detail = `broker ${id} ${seen} ${topics}, but ${doubt}. That proves enough only if the tools' user may describe all topics`;
+    const detail = `broker ${id} ${seen} ${topics}, but ${doubt}. That proves enough only if the user of --command-config may describe all topics`;
     return doubt === null ? [] : [{ code: 'not_confirmed', detail, names: [String(id)] }];
   };
   return {
@@ -64,7 +64,7 @@ export async function confirmEmptiedBrokers(
     notes: [
       ...goal.removed.flatMap((id) => noteOn(id, 'is not among the replicas of')),
       ...goal.demoted.flatMap((id) => noteOn(id, 'leads nothing in')),
-      ...(logDirs === null || logDirs instanceof ToolFailure
+      ...(logDirs === null || logDirs instanceof CallFailure
         ? []
         : goal.removed.flatMap((id) => strayNotes(id, logDirs))),
     ],
@@ -116,7 +116,7 @@ async function readLogDirs(
   { removed, demoted }: Goal,
   cluster: Cluster,
   { admin, pace }: Context,
-): Promise<LogDirs | ToolFailure | null> {
+): Promise<LogDirs | CallFailure | null> {
   const ids = [...removed, ...demoted];
   // A broker that is down cannot answer, so all brokers are asked then. The others may show that the listing
   // lacks topics.
@@ -124,7 +124,7 @@ async function readLogDirs(
   for (let polls = 1; ; polls++) {
     const logDirs = await admin.logDirs(filter);
     if (logDirs === null) return null;
-    const isRead = !(logDirs instanceof ToolFailure);
+    const isRead = !(logDirs instanceof CallFailure);
     if (isRead && removed.every((id) => directoriesOf(id, logDirs).length === 0)) return logDirs;
     if (polls === MOST_POLLS) {
       if (isRead) checkUnlisted(removed, logDirs, cluster);
@@ -151,7 +151,7 @@ function checkUnlisted(removed: readonly number[], logDirs: LogDirs, { topics }:
         directoriesOf(id, logDirs).filter((name) => !known.has(name)),
       ),
     ),
-    'Its log directories show that, and kafka-topics does not. Let the user of --command-config describe all topics, and make a new plan. If the topic was deleted, this is only a stray directory, and the broker can go',
+    'Its log directories show that, and the list of topics does not. Let the user of --command-config describe all topics, and make a new plan. If the topic was deleted, this is only a stray directory, and the broker can go',
   );
 }
 
@@ -162,10 +162,10 @@ function strayNotes(id: number, logDirs: LogDirs): Note[] {
 }
 
 /** Returns why the broker may have replicas that the listing lacks, or `null`. */
-function doubtAbout(id: number, logDirs: LogDirs | ToolFailure | null, cluster: Cluster): string | null {
+function doubtAbout(id: number, logDirs: LogDirs | CallFailure | null, cluster: Cluster): string | null {
   if (logDirs === null)
     return 'its log directories were not checked, since kafka-log-dirs is not among the tools';
-  if (logDirs instanceof ToolFailure) return `its log directories were not checked, since ${logDirs.message}`;
+  if (logDirs instanceof CallFailure) return `its log directories were not checked, since ${logDirs.message}`;
   const own = logDirs.replicas.get(id);
   const unlisted = [...new Set([...(own ?? logDirs.sizes).keys()].map(topicOf))].filter(
     (topic) => !cluster.topics.has(topic),

@@ -43,7 +43,7 @@ export function resultOf(
   const unchecked = topicsOf(arrived).filter((topic) => cluster.unseen.has(topic));
   const hidden = unchecked.filter((topic) => cluster.hidden.has(topic));
   if (hidden.length > 0 && options.keepGoing !== true) {
-    const message = `the steps have ended, but the run cannot check ${listed(hidden)}, which the brokers have and kafka-topics does not list. Let the user of --command-config describe all topics, and run the plan again`;
+    const message = `the steps have ended, but the run cannot check ${listed(hidden)}, which the brokers have and Kafka does not list. Let the user of --command-config describe all topics, and run the plan again`;
     throw new EvenkeelError('unavailable', message);
   }
   const gone = [...new Set(moves('gone').map(({ topic }) => topic))];
@@ -57,7 +57,7 @@ export function resultOf(
       ...brokers.notes,
       ...noteOn(
         'not_confirmed',
-        'kafka-topics no longer lists these topics, so their end was not checked',
+        'Kafka no longer lists these topics, so their end was not checked',
         unchecked,
       ),
       ...noteOn('topic_gone', 'the run skipped topics that were deleted or created again', gone),

@@ -14,7 +14,7 @@ export interface Reassignment {
 export type Rates = ReadonlyMap<string, string | null>;
 
 /**
- * The result of one poll of the cluster. Kafka's tools run one after another, so the parts may differ a
+ * The result of one poll of the cluster. Its calls are made one after another, so the parts may differ a
  * little in age.
  */
 export interface Cluster {
@@ -28,7 +28,7 @@ export interface Cluster {
   readonly defaults: Rates;
   /** The brokers that take no new replica. */
   readonly cordoned: readonly number[];
-  /** The topics of the plan that the brokers have on disk, but that `kafka-topics` does not list. */
+  /** The topics of the plan that the brokers have on disk, but that Kafka does not list. */
   readonly hidden: ReadonlySet<string>;
   /**
    * The topics of the plan that are not listed and not known to be deleted. They include the `hidden` ones.

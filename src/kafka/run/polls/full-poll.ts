@@ -1,15 +1,15 @@
 import { ascending, nameOf, topicOf } from '../../model.ts';
 import { reversed, topicsOf, type Move, type Steps } from '../../steps.ts';
 import { brokersText, listed } from '../../words.ts';
-import type { Admin } from '../tools/admin.ts';
+import type { Admin } from '../admin.ts';
 import type { Cluster } from './cluster.ts';
-import { ToolFailure } from '../tools/failures.ts';
+import { CallFailure } from '../call-failure.ts';
 import type { Neighbours } from '../throttle/neighbours.ts';
 import { flightOf } from '../partition-progress.ts';
 
 /**
- * How many polls in a row must lack a topic before it counts as missing, since a tool may fail silently. A
- * topic that is known to be deleted counts at once.
+ * How many polls in a row must lack a topic before it counts as missing, since a tool may fail silently. Each
+ * is a failure, after which the run pauses. A topic that is known to be deleted counts at once.
  */
 const POLLS_TO_MISS = 3;
 
@@ -57,7 +57,7 @@ export class FullPolls {
     if (settings.brokers !== null) this.#compareBrokers(settings.brokers);
     this.#emptyPolls = topics.size === 0 ? this.#emptyPolls + 1 : 0;
     if (this.#emptyPolls > 0 && this.#emptyPolls < POLLS_TO_MISS)
-      throw new ToolFailure('kafka-topics --describe', 'it lists no topic');
+      throw new CallFailure(this.#admin.names.topics, 'it lists no topic');
     const missing = (wanted ?? [...this.#topics]).filter(
       (name) => this.#topics.has(name) && !topics.has(name),
     );
@@ -88,13 +88,13 @@ export class FullPolls {
   }
 
   /**
-   * Finds out whether unlisted topics are deleted or only hidden. `kafka-topics` omits topics that its user
+   * Finds out whether unlisted topics are deleted or only hidden. Kafka omits topics that its user
    * may not see, but the log directories still list them.
    */
   async #whereAre(missing: readonly string[]): Promise<Pick<Cluster, 'hidden' | 'unseen'>> {
     const logDirs = missing.length === 0 ? null : await this.#admin.logDirs({ topics: missing });
     const stored =
-      logDirs === null || logDirs instanceof ToolFailure
+      logDirs === null || logDirs instanceof CallFailure
         ? null
         : new Set([...logDirs.sizes.keys()].map(topicOf));
     for (const name of missing) {
@@ -104,7 +104,7 @@ export class FullPolls {
     const unseen = missing.filter((name) => this.#topics.has(name));
     const fresh = unseen.filter((name) => this.#misses.get(name)! < POLLS_TO_MISS);
     if (fresh.length > 0)
-      throw new ToolFailure('kafka-topics --describe', `it does not list ${listed(fresh)}`);
+      throw new CallFailure(this.#admin.names.topics, `it does not list ${listed(fresh)}`);
     return { hidden: new Set(stored === null ? [] : unseen), unseen: new Set(unseen) };
   }
 }

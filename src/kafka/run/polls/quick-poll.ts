@@ -3,7 +3,7 @@ import { ascending, isSameOrder, nameOf, topicOf, without } from '../../model.ts
 import { topicsOf, type Move } from '../../steps.ts';
 import { partitionIn, type Cluster } from './cluster.ts';
 import type { Context } from '../context.ts';
-import { ToolFailure } from '../tools/failures.ts';
+import { CallFailure } from '../call-failure.ts';
 
 /**
  * What the quick polls read, in turn. Every second quick poll lists the reassignments, and so can see the batch end.
@@ -11,6 +11,8 @@ import { ToolFailure } from '../tools/failures.ts';
 const TURNS = ['moving', 'brokers', 'moving', 'topics', 'moving', 'sizes'] as const;
 /** How many readings of the sizes it takes to measure how fast producers write. */
 const READINGS_FOR_SPEED = 2;
+/** With fast calls, the sizes are read at most this often. Over a shorter time, the speed of producers would be that of a burst. */
+const SIZES_EVERY_MS = 10_000;
 
 /** A step that only waits, with the state of the cluster that it expects meanwhile. */
 export interface Waiting {
@@ -31,7 +33,7 @@ export type Finding =
   | { readonly isNews: false; readonly inFlight?: readonly Move[]; readonly logDirs?: LogDirs | null };
 
 /**
- * Cheap polls that find out whether a waiting step has to act. Each quick poll starts one tool, or two just after
+ * Cheap polls that find out whether a waiting step has to act. Each quick poll makes one call, or two just after
  * a partition has reached its target.
  */
 export class QuickPolls {
@@ -42,21 +44,22 @@ export class QuickPolls {
   #arrived: readonly Move[] = [];
   /** How many of the next quick polls also read the sizes, whatever their turn. */
   #readingsDue = 0;
+  #sizesAtMs = -Infinity;
 
   constructor(context: Context) {
     const { admin } = context;
     const lacks = {
       moving: false,
       topics: false,
-      brokers: !admin.has('kafka-configs'),
-      sizes: !admin.has('kafka-log-dirs'),
+      brokers: !admin.hasSettings,
+      sizes: !admin.hasSizes,
     };
     this.#context = context;
     this.#turns = TURNS.filter((turn) => !lacks[turn]);
   }
 
   async next(waiting: Waiting): Promise<Finding> {
-    const turn = this.#turns[this.#count++ % this.#turns.length]!;
+    const turn = this.#nextTurn();
     const finding = await this.#take(turn, waiting);
     if (finding.isNews) this.#readingsDue = 0;
     if (finding.isNews || this.#readingsDue === 0) return finding;
@@ -67,6 +70,15 @@ export class QuickPolls {
     if (!sizes.isNews && sizes.logDirs !== null) return { ...sizes, ...finding };
     this.#readingsDue = 0;
     return { isNews: true };
+  }
+
+  #nextTurn(): (typeof TURNS)[number] {
+    const { admin, clock } = this.#context;
+    const turn = this.#turns[this.#count++ % this.#turns.length]!;
+    if (turn !== 'sizes') return turn;
+    if (admin.isFast && clock.now() - this.#sizesAtMs < SIZES_EVERY_MS) return 'moving';
+    this.#sizesAtMs = clock.now();
+    return turn;
   }
 
   #take(turn: (typeof TURNS)[number], waiting: Waiting): Promise<Finding> | Finding {
@@ -95,9 +107,11 @@ export class QuickPolls {
     const inFlight = own.filter((move) => moving.has(nameOf(move)));
     const known = new Set(this.#arrived);
     this.#arrived = own.filter((move) => !moving.has(nameOf(move)));
-    if (this.#arrived.some((move) => !known.has(move))) this.#readingsDue = READINGS_FOR_SPEED;
-    const hasEnded = own.length > 0 && inFlight.length === 0;
-    return hasEnded || others(moving) !== others(cluster.moving)
+    const hasArrival = this.#arrived.some((move) => !known.has(move));
+    if (hasArrival) this.#readingsDue = READINGS_FOR_SPEED;
+    // With fast calls, taking a partition off the throttle lists costs less than measuring whether that is needed.
+    const mustAct = (own.length > 0 && inFlight.length === 0) || (hasArrival && this.#context.admin.isFast);
+    return mustAct || others(moving) !== others(cluster.moving)
       ? { isNews: true, moving }
       : { isNews: false, inFlight };
   }
@@ -133,7 +147,7 @@ export class QuickPolls {
   async #sizesOfOthers({ cluster }: Waiting): Promise<Finding> {
     const topics = [...new Set([...cluster.moving.keys()].map(topicOf))];
     const logDirs = await this.#context.admin.logDirs({ topics });
-    return { isNews: false, logDirs: logDirs instanceof ToolFailure ? null : logDirs };
+    return { isNews: false, logDirs: logDirs instanceof CallFailure ? null : logDirs };
   }
 
   /**
@@ -145,8 +159,8 @@ export class QuickPolls {
     const logDirs = await admin.logDirs({
       topics: [...new Set([...topicsOf(moving), ...traffic.foreignTopics])],
     });
-    if (logDirs instanceof ToolFailure) noteOnce(`${logDirs.message}. The progress lacks the bytes`);
-    if (logDirs === null || logDirs instanceof ToolFailure) return { isNews: false, logDirs: null };
+    if (logDirs instanceof CallFailure) noteOnce(`${logDirs.message}. The progress lacks the bytes`);
+    if (logDirs === null || logDirs instanceof CallFailure) return { isNews: false, logDirs: null };
     traffic.measure(moving, logDirs, clock.now());
     const arrived = this.#arrived.filter((move) => moving.includes(move));
     const isNews = traffic.isNotable(arrived, throttles.compare(moving, cluster).limits, cluster);

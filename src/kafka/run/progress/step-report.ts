@@ -9,12 +9,10 @@ import type { Context } from '../context.ts';
 import type { Lag } from './byte-meter.ts';
 import { describeCauses } from '../partition-progress.ts';
 import type { Cluster } from '../polls/cluster.ts';
+import { timeOf, type Patience } from '../polls/streak.ts';
 
-/**
- * How many measurements in a row must show no gain before a copy counts as slow. A throttled replica fetches
- * in bursts.
- */
-const SAMPLES_TO_STALL = 3;
+/** For how long measurements must show no gain before a copy counts as slow. A throttled replica fetches in bursts. */
+const TO_STALL: Patience = { ms: 120_000, polls: 3 };
 
 const IF_DOWN = '. Start the broker. If it is lost, use --cancel, and make a new plan that removes it';
 
@@ -33,7 +31,7 @@ export interface StepState {
   readonly faults: readonly string[];
   /**
    * The sizes on the brokers' disks. The field is absent if this poll has not asked for them, and `null` if
-   * the tool gave none.
+   * Kafka gave none.
    */
   readonly logDirs?: LogDirs | null | undefined;
 }
@@ -109,7 +107,7 @@ export class StepReport {
     const isStalled =
       text !== '' && nowMs - this.#situation.sinceMs >= options.stallTimeoutMs && !this.#hasGained(nowMs);
     // Only a fresh measurement can show that the other reassignment has stalled too.
-    const awaitsSizes = waitsForCopies && logDirs === undefined && this.#context.admin.has('kafka-log-dirs');
+    const awaitsSizes = waitsForCopies && logDirs === undefined && this.#context.admin.hasSizes;
     if (!isStalled || awaitsSizes) return;
     const left = this.#samples.at(-1)?.left ?? 0;
     throw new EvenkeelError(
@@ -139,10 +137,7 @@ export class StepReport {
     this.#lags = meter.measure(inFlight, logDirs);
     meter.sample(nowMs);
     this.#samples.push({ atMs: nowMs, left: this.#lags.reduce((total, lag) => total + lag.bytes, 0) });
-    while (
-      this.#samples.length > SAMPLES_TO_STALL &&
-      this.#samples[1]!.atMs <= nowMs - options.stallTimeoutMs
-    )
+    while (this.#samples.length > TO_STALL.polls && this.#samples[1]!.atMs <= nowMs - options.stallTimeoutMs)
       this.#samples.shift();
   }
 
@@ -167,10 +162,17 @@ export class StepReport {
 
   /** Whether none of the latest measurements has shown a gain. */
   #isSlow(): boolean {
-    const latest = this.#samples.slice(-SAMPLES_TO_STALL);
+    const { admin, options } = this.#context;
+    const samples = this.#samples;
+    const fromMs =
+      (samples.at(-1)?.atMs ?? 0) - Math.min(timeOf(TO_STALL, admin), options.stallTimeoutMs / 2);
+    const first = samples.findLastIndex(
+      ({ atMs }, at) => atMs <= fromMs && at <= samples.length - TO_STALL.polls,
+    );
+    const latest = samples.slice(first);
     return (
       this.#logDirs !== null &&
-      latest.length === SAMPLES_TO_STALL &&
+      first >= 0 &&
       latest.every(({ left }, at) => left >= (latest[at - 1]?.left ?? 0))
     );
   }

@@ -1,17 +1,18 @@
 // How a run changes throttle settings while another run may be changing them too.
 //
-// Kafka has no conditional write, and a list of throttled replicas can only be written whole. So a run writes a list only from
-// a fresh poll, and trusts the result only after more polls than another run could need between its own poll and its write.
-// If two runs have added entries for the same broker, both see that in those polls, and both take theirs out again.
+// Kafka has no conditional write, and its tools write a list of throttled replicas only whole. So a run writes a list only from
+// a fresh poll, and trusts the result only after more time than another run could need between its own poll and its write.
+// If two runs have added entries for the same broker, both see that meanwhile, and both take theirs out again.
 import { groupBy } from '../../model.ts';
 import type { Cluster } from '../polls/cluster.ts';
+import type { Patience } from '../polls/streak.ts';
 import { entriesOf, isList } from './settings.ts';
 import type { Change } from './throttle-plan.ts';
 
-/** The most calls of `kafka-configs` between a poll and the last list or batch that is based on it. */
+/** The most changes of topics or brokers between a poll and the last list or batch that is based on it. */
 export const MOST_CALLS_PER_POLL = 3;
-/** How many polls in a row must show the lists as the run has left them. A poll takes three calls. */
-export const POLLS_TO_CONFIRM = 4;
+/** For how long polls must show the lists as the run has left them. A poll takes three calls, and a tool up to five seconds. */
+export const TO_CONFIRM: Patience = { ms: 40_000, polls: 4 };
 
 /**
  * Returns the changes to make before the next poll. A rate of the run is never without an entry for its broker: rates are

@@ -3,15 +3,17 @@
 import type { Clock } from '../../../platform/clock.ts';
 import { nameOf, topicOf } from '../../model.ts';
 import type { Move } from '../../steps.ts';
+import type { Admin } from '../admin.ts';
+import { timeOf, type Patience } from '../polls/streak.ts';
 import type { Claims } from './claims.ts';
 import type { Cluster } from '../polls/cluster.ts';
-import { entriesOf, LISTS, readEntry, type ThrottleEntry } from './settings.ts';
+import { entriesOf, LISTS, rateOn, RATES, readEntry, valueOf, type ThrottleEntry } from './settings.ts';
 
 /** A live run starts its next batch within this time, ms. */
 const ACTS_WITHIN_MS = 120_000;
 
-/** A run that is between two batches changes its entries or starts a copy within this many polls of another run. */
-const POLLS_BETWEEN_BATCHES = 3;
+/** A run that is between two batches changes its entries or starts a copy within this time. */
+const BETWEEN_BATCHES: Patience = { ms: 30_000, polls: 3 };
 
 /**
  * How other reassignments use a broker. If both fields are empty, a topic whose list of throttled replicas is
@@ -22,6 +24,8 @@ export interface Use {
   readonly partitions: string[];
   /** The topics whose lists have their entries. */
   readonly topics: string[];
+  /** Whether they have copied nothing there for longer than a live run needs between two batches. */
+  seemsAbandoned: boolean;
 }
 
 export class Neighbours {
@@ -42,9 +46,17 @@ export class Neighbours {
   #starAtMs = -Infinity;
   #hasMet = false;
   /** The entries of others in the latest polls, oldest first. */
-  readonly #history: (ThrottleEntry & { readonly isMoving: boolean })[][] = [];
+  readonly #history: {
+    readonly atMs: number;
+    readonly entries: (ThrottleEntry & { readonly isMoving: boolean })[];
+  }[] = [];
+  /** The time that `#history` must span. */
+  readonly #historyMs: number;
+  /** For each broker that has entries of others but none of their copies, since when that is so. */
+  #idleSinceMs = new Map<string, number>();
 
-  constructor(claims: Claims, clock: Clock, isAdditional: boolean) {
+  constructor(claims: Claims, clock: Clock, admin: Pick<Admin, 'isFast'>, isAdditional: boolean) {
+    this.#historyMs = timeOf(BETWEEN_BATCHES, admin);
     this.#claims = claims;
     this.#clock = clock;
     this.#isAdditional = isAdditional;
@@ -79,16 +91,16 @@ export class Neighbours {
   }
 
   /**
-   * Whether the entries of others have stayed the same for some polls, in the topics and on the brokers of these moves. If not,
+   * Whether the entries of others have stayed the same for a while, in the topics and on the brokers of these moves. If not,
    * another run may be between two batches. One that knows of no other then starts the next without looking again.
    */
   areSteadyAround(moves: readonly Move[]): boolean {
     const topics = new Set(moves.map(({ topic }) => topic));
     const brokers = new Set(moves.flatMap(({ from, to }) => [...from, ...to].map(String)));
-    const polls = this.#history.map((entries) =>
+    const polls = this.#history.map(({ entries }) =>
       JSON.stringify(entries.filter(({ topic, broker }) => topics.has(topic) || brokers.has(broker))),
     );
-    return polls.length === POLLS_BETWEEN_BATCHES && new Set(polls).size === 1;
+    return this.#isLongEnoughFrom(0) && new Set(polls).size === 1;
   }
 
   /**
@@ -99,12 +111,16 @@ export class Neighbours {
     const nowMs = this.#clock.now();
     const uses = new Map<string, Use>();
     const useOf = (broker: string): Use =>
-      uses.get(broker) ?? uses.set(broker, { partitions: [], topics: [] }).get(broker)!;
+      uses.get(broker) ??
+      uses.set(broker, { partitions: [], topics: [], seemsAbandoned: false }).get(broker)!;
     const ownNames = new Set(own.map(nameOf));
     const others = new Map([...cluster.moving].filter(([partition]) => !ownNames.has(partition)));
     const entries = this.#foreignEntries(cluster);
-    this.#history.push(entries.map((entry) => ({ ...entry, isMoving: others.has(entry.partition) })));
-    if (this.#history.length > POLLS_BETWEEN_BATCHES) this.#history.shift();
+    this.#history.push({
+      atMs: nowMs,
+      entries: entries.map((entry) => ({ ...entry, isMoving: others.has(entry.partition) })),
+    });
+    while (this.#isLongEnoughFrom(1)) this.#history.shift();
     this.#listed = new Set(entries.map(({ broker }) => broker));
     for (const { broker, topic } of this.#withoutLeftOver(entries, others)) useOf(broker).topics.push(topic);
 
@@ -115,14 +131,41 @@ export class Neighbours {
       const hasStar = listsEverything(topic, cluster);
       this.#metAtMs = nowMs;
       if (hasStar) this.#starAtMs = nowMs;
-      // A reassignment without a throttle, such as a repair, owns no rate.
-      if (hasStar || listedPartitions.has(partition))
-        for (const broker of new Set([...origin, ...target]))
-          useOf(String(broker)).partitions.push(partition);
+      // A reassignment without a throttle, such as a repair, owns no rate. One whose brokers all have a rate may only have lost
+      // its entries, as it does to a topic operator.
+      const brokers = [...new Set([...origin, ...target])];
+      if (
+        hasStar ||
+        listedPartitions.has(partition) ||
+        brokers.every((id) => this.#hasRateOfOthers(id, cluster))
+      )
+        for (const broker of brokers) useOf(String(broker)).partitions.push(partition);
     }
     if (this.#isRecent(this.#starAtMs)) for (const id of cluster.brokers?.keys() ?? []) useOf(String(id));
     this.#uses = uses;
+    this.#markAbandoned(nowMs);
     this.#hasMet ||= uses.size + others.size > 0;
+  }
+
+  #markAbandoned(nowMs: number): void {
+    const idle = [...this.#uses].filter(([, { partitions }]) => partitions.length === 0);
+    this.#idleSinceMs = new Map(idle.map(([broker]) => [broker, this.#idleSinceMs.get(broker) ?? nowMs]));
+    for (const [broker, use] of idle) use.seemsAbandoned = !this.#isRecent(this.#idleSinceMs.get(broker)!);
+  }
+
+  /** Whether the history from this poll on spans the time between two batches. */
+  #isLongEnoughFrom(first: number): boolean {
+    const history = this.#history;
+    return (
+      history.length - first >= BETWEEN_BATCHES.polls &&
+      history.at(-1)!.atMs - history[first]!.atMs >= this.#historyMs
+    );
+  }
+
+  #hasRateOfOthers(broker: number, cluster: Cluster): boolean {
+    return RATES.map((key) => rateOn(broker, key)).every(
+      (rate) => valueOf(rate, cluster) !== undefined && !this.#claims.isInForce(rate, cluster),
+    );
   }
 
   #isRecent(atMs: number): boolean {

@@ -30,7 +30,7 @@ export function foreignRateNotes(limits: readonly Rate[], throttleBytes: number)
   });
 }
 
-/** Says which reassignment owns these rates, and what frees the brokers on which it copies nothing. */
+/** Says which reassignment owns these rates, and what frees the brokers if it seems abandoned. */
 export function takenText(rates: readonly Rate[]): string {
   const partitions = [...new Set(rates.flatMap(({ use }) => use?.partitions ?? []))];
   const brokers = brokersText(brokersOf(rates));
@@ -38,8 +38,10 @@ export function takenText(rates: readonly Rate[]): string {
     return `another reassignment (${listed(partitions)}) owns the throttle of ${brokers}, and two runs never share a broker`;
   const topics = [...new Set(rates.flatMap(({ use }) => use?.topics ?? []))];
   const topic = topics.length === 1 ? topics[0] : 'TOPIC';
+  const owner = `another reassignment has its throttle on ${brokers}, in ${listed(topics)}`;
+  if (!rates.some(({ use }) => use?.seemsAbandoned)) return `${owner}, and may be between two batches`;
   return (
-    `another reassignment has its throttle on ${brokers}, in ${listed(topics)}, but copies nothing there. A live run goes on within minutes, so leave that one alone. ` +
+    `${owner}, but has copied nothing there for minutes. ` +
     'If it is an abandoned run, evenkeel kafka run DIR --cancel with its directory removes the throttle. ' +
     `If it was started by hand, remove the lists with kafka-configs --bootstrap-server HOST:PORT --alter --entity-type topics --entity-name ${topic} --delete-config ${LISTS.join()}. For the rate, ${deletionText(rates)}`
   );

@@ -1,4 +1,4 @@
-import { EvenkeelError } from '../../../errors.ts';
+import { BROKER_SILENT, UNREACHABLE } from '../call-failure.ts';
 import { missingRight, type Call } from './rights.ts';
 
 export interface ToolResult {
@@ -11,10 +11,8 @@ export interface ToolResult {
 
 const MAX_REASON_CHARS = 300;
 const CAUSED_BY = 'Caused by: ';
-
-export const UNREACHABLE =
-  'Check --bootstrap-server, which may list several brokers, and whether the port needs TLS or SASL settings in --command-config';
-export const BROKER_SILENT = 'Probably a broker has just died, or cannot be reached from this machine';
+/** A KRaft controller names the missing permission only after a long dump of the request, which differs each time. */
+const REQUEST_DUMP = /Request Request\(.*\)(?= needs \w+ permission)/g;
 
 /** Patterns in the tools' errors, each with its usual cause. */
 const CAUSES: readonly (readonly [RegExp, string])[] = [
@@ -45,19 +43,6 @@ const CAUSES: readonly (readonly [RegExp, string])[] = [
   ],
 ];
 
-/** A tool has failed, or has printed something unexpected. Another try may succeed. */
-export class ToolFailure extends EvenkeelError {
-  constructor(call: string, reason: string) {
-    super('unavailable', `${call} failed: ${reason.replace(/\.$/, '')}`);
-  }
-}
-
-/** For `catch`: turns the failure of a tool into `null`. */
-export function unlessToolFailure(error: unknown): null {
-  if (error instanceof ToolFailure) return null;
-  throw error;
-}
-
 /**
  * Returns the error of a tool, followed by its likely cause.
  * @param hasReached Whether the cluster has answered an earlier call.
@@ -75,6 +60,7 @@ export function explained(result: ToolResult, call: Call, hasReached: boolean): 
  */
 export function extractReason({ stdout, stderr, ending }: ToolResult): string {
   const lines = `${stdout}\n${stderr}`
+    .replaceAll(REQUEST_DUMP, 'the request')
     .split(/\r?\n/)
     .filter(
       (line) =>

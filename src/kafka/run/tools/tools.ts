@@ -1,8 +1,9 @@
 import { accessSync, constants, statSync } from 'node:fs';
 import { basename, delimiter, join, resolve } from 'node:path';
 import { EvenkeelError } from '../../../errors.ts';
-import type { Clock } from '../../../platform/clock.ts';
-import { BROKER_SILENT, UNREACHABLE, type ToolResult } from './failures.ts';
+import { BROKER_SILENT, SLOW_MS, UNREACHABLE } from '../call-failure.ts';
+import type { ClientOptions } from '../client.ts';
+import type { ToolResult } from './failures.ts';
 import { IS_WINDOWS, runProgram } from './program.ts';
 
 const TOOLS = [
@@ -20,8 +21,6 @@ export type Tool = (typeof TOOLS)[number];
  */
 const NEEDED_TO_RUN = TOOLS.slice(0, 3);
 
-/** A note names a tool that has not answered after this time. A tool needs a few seconds just to start. */
-const SLOW_MS = 15_000;
 const REQUEST_FLAGS = ['--reassignment-json-file', '--path-to-json-file'];
 const UNREADABLE = /Unable to read|NoSuchFile|FileNotFound|AccessDenied|No such file|Permission denied/i;
 const BY_INPUT =
@@ -44,22 +43,17 @@ export interface FoundTools extends Tools {
   commandOf(tool: Tool, args: readonly string[]): string[];
 }
 
-export interface ToolOptions {
-  readonly bootstrapServer: string;
-  /** The directory of the tools, or of the Kafka installation. Default: the PATH. */
-  readonly kafkaBin?: string | undefined;
-  readonly commandConfig?: string | undefined;
-  readonly env: Readonly<Record<string, string | undefined>>;
-  readonly clock: Clock;
-  /** Is called with a line for the operator, for example about a tool that takes long. */
-  readonly note: (text: string) => void;
+/** Whether any of Kafka's tools is at hand. */
+export function hasTools(options: ClientOptions): boolean {
+  const tools = findTools(options, []);
+  return TOOLS.some((tool) => tools.has(tool));
 }
 
 /**
  * Finds the tools of Apache Kafka, which end in `.sh` or `.bat`, or those of Confluent.
  * @throws EvenkeelError `not_found`
  */
-export function findTools(options: ToolOptions, needed: readonly Tool[] = NEEDED_TO_RUN): FoundTools {
+export function findTools(options: ClientOptions, needed: readonly Tool[] = NEEDED_TO_RUN): FoundTools {
   const { bootstrapServer, kafkaBin, commandConfig, env, clock, note } = options;
   const directories =
     kafkaBin === undefined
@@ -76,7 +70,7 @@ export function findTools(options: ToolOptions, needed: readonly Tool[] = NEEDED
   if (missing !== undefined) {
     throw new EvenkeelError(
       'not_found',
-      `cannot find ${missing} in ${kafkaBin ?? 'the PATH'}: give the directory of Kafka's tools with --kafka-bin or KAFKA_BIN. Nothing was changed`,
+      `cannot find ${missing} in ${kafkaBin ?? 'the PATH'}: give the directory of Kafka's tools with --kafka-bin or KAFKA_BIN, or do without them with --via direct. Nothing was changed`,
     );
   }
   const commandOf = (tool: Tool, args: readonly string[]): string[] => {
@@ -118,7 +112,7 @@ export function findTools(options: ToolOptions, needed: readonly Tool[] = NEEDED
  */
 function withRequestsOnInput(
   start: (tool: Tool, args: readonly string[], signal?: AbortSignal, input?: string) => Promise<ToolResult>,
-  note: ToolOptions['note'],
+  note: ClientOptions['note'],
 ): Tools['run'] {
   let seesFiles = true;
   return async (tool, args, signal) => {

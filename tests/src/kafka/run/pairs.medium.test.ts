@@ -1,8 +1,8 @@
-// Two runs on one cluster, in simulated time. A tool takes 2 to 5 s, so one run acts between any two calls of the other.
+// Two runs on one cluster, in simulated time. A tool takes 2 to 5 s and a request up to 50 ms, so one run acts between any two calls of the other.
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { EvenkeelError } from '../../../../src/errors.ts';
-import { Run, type RunResult, type Steps } from '../../../../src/kafka/index.ts';
+import { Run, type RunResult, type Steps, WAYS } from '../../../../src/kafka/index.ts';
 import type { Clock } from '../../../../src/platform/clock.ts';
 import { SEED } from '../../../placement/support/seed.ts';
 import { scaled } from '../../../support/scale.ts';
@@ -18,11 +18,11 @@ import {
   PARTITION_BYTES,
   type FakePartition,
 } from '../support/fake-kafka.ts';
-import { ToolCall } from '../support/fake-tools.ts';
+import { adminMakerFor } from '../support/ways.ts';
 
 /** At this rate a partition is copied in a minute. */
 const FAST = Math.round(PARTITION_BYTES / 60);
-/** A resumed run has set its new rate after this many calls of tools. */
+/** A resumed run has set its new rate after this many calls. */
 const CALLS_TO_RAISE = 60;
 const DAY_MS = 86_400_000;
 
@@ -30,7 +30,7 @@ interface Job {
   readonly plan: Steps;
   throttleBytes: number;
   readonly records: { claims: string | null; rate: string | null; request: string };
-  /** The calls of tools since the run was last started. */
+  /** The calls since the run was last started. */
   calls: number;
 }
 
@@ -162,7 +162,9 @@ class Scene {
     const say = (text: string) =>
       this.log.push(`${Math.round(this.#nowMs / 1_000)} s, ${this.jobs.indexOf(job)}: ${text}`);
     const stored = (text: string | null) => (text === null ? null : { text, source: 'record' });
-    say(`begins with a throttle of ${job.throttleBytes}`);
+    // A run may be resumed the other way.
+    const way = this.dice.drawn(WAYS, 1)[0]!;
+    say(`begins (${way}) with a throttle of ${job.throttleBytes}`);
     return new Run(
       job.plan,
       { additional, throttleBytes: job.throttleBytes, stallTimeoutMs: 3_600_000 },
@@ -171,24 +173,30 @@ class Scene {
         signal: controller.signal,
         tell: (event) => void (event.type === 'note' && say(event.text)),
         workspace: {
+          checkLock() {},
           request: (json) => ((records.request = json), 'request.json'),
           readClaims: () => stored(records.claims),
           writeClaims: async (text) => void (records.claims = text),
           readRate: () => stored(records.rate),
           writeRate: async (text) => void (records.rate = text),
         },
-        tools: {
-          has: () => true,
-          run: async (tool, args) => {
-            await this.sleep(2_000 + this.dice.below(3_000));
+        makeAdmin: adminMakerFor(way, this.kafka, {
+          clock: this.clock,
+          readRequest: () => records.request,
+          note: say,
+          make: async (call) => {
+            await this.sleep(way === 'tools' ? 2_000 + this.dice.below(3_000) : this.dice.below(50));
             job.calls++;
             if (--callsLeft <= 0 && isKilled) throw new Error('killed');
             if (callsLeft === 0) controller.abort(new EvenkeelError('refused', 'interrupted'));
-            if (!['--list', '--describe'].includes(args[0]!))
-              say(args.join(' ').replaceAll('replication.throttled.', ''));
-            return new ToolCall(this.kafka, tool, args, () => records.request).run();
+            const result = call.run();
+            if (!/--list|--describe/.test(call.action))
+              say(
+                `${call.action}: ${this.kafka.settings.join(' ').replaceAll('replication.throttled.', '')}`,
+              );
+            return result;
           },
-        },
+        }),
       },
     );
   }

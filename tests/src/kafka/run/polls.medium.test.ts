@@ -10,6 +10,7 @@ import {
   PARTITION_BYTES,
 } from '../support/fake-kafka.ts';
 import { Operator } from '../support/runs.ts';
+import { describeBothWays } from '../support/ways.ts';
 
 const START = [...topic('a', '3,1 1,3'), ...topic('b', '3,2 2,3')];
 const SILENCE = { isOk: true, stdout: '', stderr: '' };
@@ -83,7 +84,7 @@ describe('the starts of tools', () => {
   });
 });
 
-describe('a throttle', () => {
+describeBothWays('a throttle', (itWithTools) => {
   it.each<[string, (kafka: FakeKafka) => void, (kafka: FakeKafka) => void]>([
     ['its own rate', () => {}, (kafka) => kafka.brokers.get(2)!.configs.clear()],
     ['its own list', () => {}, (kafka) => kafka.topics.get('a')!.configs.clear()],
@@ -118,7 +119,7 @@ describe('a throttle', () => {
     expect([rates, [...kafka.unthrottled], kafka.settings]).toEqual([[7, 50_000_000], [], []]);
   });
 
-  it('has the rate of a default for all brokers, and the run says so', async () => {
+  itWithTools('has the rate of a default for all brokers, and the run says so', async () => {
     const { kafka, operator } = drain(4);
     kafka.defaults.set(LEADER_RATE, '10000').set(FOLLOWER_RATE, '10000');
     await operator.finish();
@@ -152,8 +153,8 @@ describe('a throttle', () => {
   });
 });
 
-describe('a tool that exits with 0 and does nothing', () => {
-  it.each(['--execute', '--verify', 'topics --describe', 'log-dirs --describe'])(
+describeBothWays('a call that reports no error and does nothing', (itWithTools) => {
+  itWithTools.each(['--execute', '--verify', 'topics --describe', 'log-dirs --describe'])(
     'is noticed: %s',
     async (action) => {
       const { kafka, operator } = drain(2);
@@ -168,22 +169,25 @@ describe('a tool that exits with 0 and does nothing', () => {
     kafka.brokers.get(1)!.configs.set(LEADER_RATE, '7');
     failSilently(operator, '--alter', Infinity);
     await expect(operator.finish()).rejects.toThrow(
-      'kafka-configs --alter reports no error, but has had no effect on',
+      /(?:kafka-configs --alter|changing the settings) reports no error, but has had no effect on/,
     );
     expect(operator.callsOf('--execute')).toEqual([]);
   });
 
-  it.each([2, Infinity])('elects again, and is not called done while it fails: %d times', async (times) => {
-    const kafka = new FakeKafka([1, 2], topic('t', '1,2 1,2'));
-    const operator = new Operator(kafka, {});
-    failSilently(operator, '--election-type', times, 'The election timed out');
-    const outcome = await operator.finish().then(() => 'done', String);
-    expect(outcome).toMatch(times === 2 ? 'done' : /has had no effect on t-\d: The election timed out/);
-    expect(kafka.partitions.every(({ leader, replicas }) => leader === replicas[0])).toBe(times === 2);
-  });
+  itWithTools.each([2, Infinity])(
+    'elects again, and is not called done while it fails: %d times',
+    async (times) => {
+      const kafka = new FakeKafka([1, 2], topic('t', '1,2 1,2'));
+      const operator = new Operator(kafka, {});
+      failSilently(operator, '--election-type', times, 'The election timed out');
+      const outcome = await operator.finish().then(() => 'done', String);
+      expect(outcome).toMatch(times === 2 ? 'done' : /has had no effect on t-\d: The election timed out/);
+      expect(kafka.partitions.every(({ leader, replicas }) => leader === replicas[0])).toBe(times === 2);
+    },
+  );
 });
 
-describe('a topic that the user may not see', () => {
+describeBothWays('a topic that the user may not see', () => {
   it('keeps a removed broker from being called empty', async () => {
     const kafka = new FakeKafka([1, 2, 3], [...START, ...topic('secret', '3')]);
     kafka.hidden.add('secret');
@@ -206,7 +210,7 @@ describe('a topic that the user may not see', () => {
   });
 });
 
-describe('a cancellation', () => {
+describeBothWays('a cancellation', () => {
   async function inFlight() {
     const scene = drain(4);
     scene.operator.after('--execute', () => scene.operator.interrupt());

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 import { EvenkeelError } from '../../../../src/errors.ts';
 import type { Claim } from '../../../../src/kafka/run/throttle/settings.ts';
 import { SEED } from '../../../placement/support/seed.ts';
@@ -15,8 +15,9 @@ import {
   LOG_DIR_RATE,
   PARTITION_BYTES,
 } from '../support/fake-kafka.ts';
-import type { ToolCall } from '../support/fake-tools.ts';
+import type { Call } from '../support/fake-tools.ts';
 import { Operator } from '../support/runs.ts';
+import { describeBothWays } from '../support/ways.ts';
 
 const BROKERS = [1, 2, 3, 4, 5, 6];
 /** Every way in which a run may stop, with what its message must name. */
@@ -25,7 +26,7 @@ const CAUSES: Record<string, RegExp> = {
   stale: /\w-\d+ is (?:on|moving to) \d/,
   conflict: /\w-\d+|Kafka hides .* brokers? \d|stage is done.* on broker \d/,
   deadline_exceeded: /\w-\d+|Kafka hides .* brokers? \d|has its throttle on brokers? \d.* --delete-config/,
-  unavailable: /kafka-[\w-]+ .*(?:failed: |no effect on )\S|cannot check \S/,
+  unavailable: /(?:kafka-[\w-]+|[a-z]+ing|election) .*(?:failed: |no effect on )\S|cannot check \S/,
 };
 
 /** Each fact is read at every sixth look. */
@@ -78,7 +79,7 @@ class World {
     this.operator.around = (call) => this.#call(Object.assign(call, { hidesRates }));
   }
 
-  #call(call: ToolCall) {
+  #call(call: Call) {
     const { dice } = this;
     if (this.isKilled) throw new Killed();
     const isFaulty = this.faultsLeft > 0 && dice.oneIn(8);
@@ -212,7 +213,7 @@ class World {
     if (changed !== undefined) expect.fail(`the run has changed ${changed}`);
   }
 
-  #checkExecute({ rows }: ToolCall): void {
+  #checkExecute({ rows }: Call): void {
     expect(rows.filter(({ topic, partition }) => this.chosen.has(`${topic}-${partition}`))).toEqual([]);
   }
 
@@ -252,7 +253,7 @@ class World {
   }
 }
 
-describe('a run on a cluster that changes at any call', () => {
+describeBothWays('a run on a cluster that changes at any call', () => {
   const seeds = Array.from({ length: scaled(120) }, (_, i) => SEED * 100_000 + i);
 
   it.each(seeds)(

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 import { eventText } from '../../../../src/cli/commands/kafka/run-text.ts';
 import { parseBytes } from '../../../../src/platform/text/byte-sizes.ts';
 import { SEED } from '../../../placement/support/seed.ts';
@@ -16,6 +16,7 @@ import {
 } from '../support/fake-kafka.ts';
 import { times } from '../support/plans.ts';
 import { Operator } from '../support/runs.ts';
+import { describeBothWays } from '../support/ways.ts';
 
 const RATES = [LEADER_RATE, FOLLOWER_RATE];
 const throttleBytes = 100_000;
@@ -32,7 +33,7 @@ function drain({ written = 0, inTopic = 1, inBatch = 2, isOld = false } = {}) {
   return { kafka, operator, lines };
 }
 
-describe('a run under traffic', () => {
+describeBothWays('a run under traffic', (itWithTools) => {
   /** The calls and pauses of one batch, in seconds, if each topic and broker needs calls of its own. */
   const OVERHEAD = 90;
 
@@ -71,10 +72,12 @@ describe('a run under traffic', () => {
         isDead = operator.calls.length === crashAt;
         return result;
       };
-      await operator.finish({ throttleBytes }).catch((error: unknown) => {
+      // The partitions grow, so a run may take hours.
+      const options = { throttleBytes, pollMs: operator.way === 'direct' ? 5_000 : undefined };
+      await operator.finish(options).catch((error: unknown) => {
         expect(String(error)).toContain('killed');
         isDead = false;
-        return operator.finish({ throttleBytes });
+        return operator.finish(options);
       });
 
       expect(batches).toHaveLength(12 / inBatch);
@@ -89,7 +92,7 @@ describe('a run under traffic', () => {
     },
   );
 
-  it('takes finished batches off the lists although --verify does nothing', async () => {
+  itWithTools('takes finished batches off the lists although --verify does nothing', async () => {
     const { kafka, operator } = drain({ written: 15_000, inBatch: 2 });
     operator.around = (call) =>
       call.action.endsWith('--verify') ? { isOk: true, stdout: '', stderr: '' } : call.run();
@@ -97,7 +100,7 @@ describe('a run under traffic', () => {
     expect(kafka.settings).toEqual([]);
   });
 
-  it('takes them off without kafka-configs too', async () => {
+  itWithTools('takes them off without kafka-configs too', async () => {
     const { operator } = drain({ written: 15_000 });
     operator.missing.add('kafka-configs');
     expect(await operator.finish({ throttleBytes })).toMatchObject({ moved: 12 });
@@ -163,7 +166,7 @@ describe('a run under traffic', () => {
     );
   });
 
-  it('shows the time left after each short batch', async () => {
+  itWithTools('shows the time left after each short batch', async () => {
     const { operator } = drain({ inBatch: 1 });
     await operator.finish({ throttleBytes: BYTES });
     const left = operator.events.flatMap((event) =>
@@ -174,7 +177,7 @@ describe('a run under traffic', () => {
   });
 });
 
-describe('the rate of a run', () => {
+describeBothWays('the rate of a run', () => {
   it('is shown as it is in force, if somebody else has set a lower one', async () => {
     const { kafka, operator, lines } = drain({ inBatch: 12 });
     kafka.brokers.get(3)!.configs.set(FOLLOWER_RATE, '51200');
@@ -191,7 +194,7 @@ describe('the rate of a run', () => {
       [900_000, 200_000],
       [50_000, 50_000],
     ]) {
-      operator.onPause = () => operator.interrupt();
+      operator.onPause = () => (kafka.partitions.some(isMoving) ? operator.interrupt() : undefined);
       await expect(operator.finish({ throttleBytes: asked })).rejects.toThrow('interrupted');
       expect(kafka.rateOn(3, FOLLOWER_RATE)).toBe(inForce);
     }

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 import { SEED } from '../../../placement/support/seed.ts';
 import { scaled } from '../../../support/scale.ts';
 import { topic } from '../support/clusters.ts';
@@ -12,6 +12,7 @@ import {
   PARTITION_BYTES,
 } from '../support/fake-kafka.ts';
 import { Operator } from '../support/runs.ts';
+import { describeBothWays } from '../support/ways.ts';
 
 /** A plan with a batch for each of these partitions, which moves from broker 2 to the given one. */
 function planFor(kafka: FakeKafka, names: readonly string[], target = 3, throttleBytes = 50_000): Operator {
@@ -60,8 +61,8 @@ function freeCopies(kafka: FakeKafka): string[] {
 }
 
 /** Lets a run go on until it says what it waits for, and interrupts it then. */
-async function leaveWaiting(operator: Operator, throttleBytes: number): Promise<void> {
-  operator.onPause = () => (operator.notes.includes('waits') ? operator.interrupt() : undefined);
+async function leaveWaiting(operator: Operator, throttleBytes: number, words = 'waits'): Promise<void> {
+  operator.onPause = () => (operator.notes.includes(words) ? operator.interrupt() : undefined);
   await expect(operator.finish({ throttleBytes, additional: true })).rejects.toThrow('interrupted');
   operator.onPause = () => {};
 }
@@ -71,7 +72,7 @@ function setLimit(kafka: FakeKafka, bytes: number): void {
     for (const key of [LEADER_RATE, FOLLOWER_RATE]) configs.set(key, String(bytes));
 }
 
-describe('a run beside another', () => {
+describeBothWays('a run beside another', (itWithTools) => {
   it.each([1_000, 9_000, 20_000])(
     "waits for the other's brokers with a throttle of %i, says why, and changes nothing meanwhile",
     async (throttleBytes) => {
@@ -100,6 +101,14 @@ describe('a run beside another', () => {
     arrive(kafka, 'b-0');
     expect((await second.finish()).notes).toEqual([]);
     expect([kafka.settings, first.claims, second.claims]).toEqual([before, null, null]);
+  });
+
+  it("keeps waiting if something deletes the other's lists, as a topic operator does", async () => {
+    const kafka = cluster();
+    await leaveInFlight(planFor(kafka, ['a-0']), 3_000);
+    kafka.topics.get('a')!.configs.clear();
+    await leaveWaiting(planFor(kafka, ['b-0']), 6_000);
+    expect(isMoving(kafka.partition('b-0'))).toBe(false);
   });
 
   it('gets a higher --throttle while the other waits', async () => {
@@ -140,7 +149,7 @@ describe('a run beside another', () => {
     await expect(second.finish(options)).rejects.toMatchObject({ code: 'deadline_exceeded' });
   });
 
-  it('stops waiting after --stall-timeout if it cannot see the sizes', async () => {
+  itWithTools('stops waiting after --stall-timeout if it cannot see the sizes', async () => {
     const kafka = cluster();
     await leaveInFlight(planFor(kafka, ['a-0']), 3_000);
     const second = planFor(kafka, ['b-0']);
@@ -153,8 +162,10 @@ describe('a run beside another', () => {
     const [first, second] = [planFor(kafka, ['a-0']), planFor(kafka, ['b-0'])];
     await leaveInFlight(first, 9_000);
     arrive(kafka, 'a-0');
+    const advice = 'evenkeel kafka run DIR --cancel with its directory removes the throttle';
     await leaveWaiting(second, 1_000);
-    expect(second.notes).toContain('evenkeel kafka run DIR --cancel with its directory removes the throttle');
+    expect(second.notes).not.toContain(advice);
+    await leaveWaiting(second, 1_000, advice);
     await first.cancel();
     await leaveInFlight(second, 1_000);
     expect(kafka.rateOn(3, FOLLOWER_RATE)).toBe(1_000);
@@ -227,8 +238,8 @@ describe('a run beside another', () => {
   });
 });
 
-describe('a single run', () => {
-  it('needs no further poll to give existing limits back between two batches', async () => {
+describeBothWays('a single run', (itWithTools) => {
+  itWithTools('needs no further poll to give existing limits back between two batches', async () => {
     const polls = async (limit: number | null) => {
       const kafka = cluster();
       kafka.bytesPerTick = PARTITION_BYTES;
@@ -261,7 +272,7 @@ describe('a single run', () => {
   );
 });
 
-describe('a resumed run', () => {
+describeBothWays('a resumed run', (itWithTools) => {
   it('does not take left-over entries of its own partition for those of another run', async () => {
     const kafka = cluster();
     setLimit(kafka, 90_000);
@@ -273,25 +284,28 @@ describe('a resumed run', () => {
     expect(kafka.partition('b-0').replicas).toEqual([1, 4]);
   });
 
-  it.each(['killed', 'interrupted'])('keeps its rate if it was %s between two batches', async (how) => {
-    const kafka = cluster();
-    kafka.bytesPerTick = PARTITION_BYTES;
-    const operator = planFor(kafka, ['a-0', 'b-0']);
-    let isDead = false;
-    operator.around = (call) => (isDead ? expect.fail('killed') : call.run());
-    operator.after('--verify', () => (how === 'killed' ? (isDead = true) : operator.interrupt()));
-    await expect(operator.finish({ throttleBytes: 1_024 })).rejects.toThrow(how);
-    isDead = false;
-    operator.calls.length = 0;
-    await operator.finish();
-    expect(operator.callsOf('--execute').map((call) => call.value('--throttle'))).toEqual(['1024']);
-    expect([operator.notes, operator.rate]).toEqual([
-      expect.stringContaining('keeps the throttle of 1 KiB/s'),
-      null,
-    ]);
-  });
+  itWithTools.each(['killed', 'interrupted'])(
+    'keeps its rate if it was %s between two batches',
+    async (how) => {
+      const kafka = cluster();
+      kafka.bytesPerTick = PARTITION_BYTES;
+      const operator = planFor(kafka, ['a-0', 'b-0']);
+      let isDead = false;
+      operator.around = (call) => (isDead ? expect.fail('killed') : call.run());
+      operator.after('--verify', () => (how === 'killed' ? (isDead = true) : operator.interrupt()));
+      await expect(operator.finish({ throttleBytes: 1_024 })).rejects.toThrow(how);
+      isDead = false;
+      operator.calls.length = 0;
+      await operator.finish();
+      expect(operator.callsOf('--execute').map((call) => call.value('--throttle'))).toEqual(['1024']);
+      expect([operator.notes, operator.rate]).toEqual([
+        expect.stringContaining('keeps the throttle of 1 KiB/s'),
+        null,
+      ]);
+    },
+  );
 
-  it('keeps the rate of a run of one step', async () => {
+  itWithTools('keeps the rate of a run of one step', async () => {
     const kafka = cluster();
     kafka.bytesPerTick = PARTITION_BYTES;
     const operator = planFor(kafka, ['a-0', 'b-0']);
@@ -364,7 +378,7 @@ class Player {
   }
 }
 
-describe('two runs that start, die and end in any order', () => {
+describeBothWays('two runs that start, die and end in any order', () => {
   it.each(Array.from({ length: scaled(200) }, (_, i) => SEED * 100_000 + i))(
     'leave no setting that --cancel does not put back (seed %i)',
     async (seed) => {

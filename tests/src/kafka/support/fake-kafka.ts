@@ -1,4 +1,4 @@
-// A Kafka cluster in memory, with the rules of its controller. `fake-tools.ts` puts the command-line tools in front.
+// A Kafka cluster in memory, with the rules of its controller. `fake-tools.ts` puts the tools in front, and `fake-brokers.ts` the protocol.
 import type { TestPartition } from './clusters.ts';
 
 export const LEADER_RATE = 'leader.replication.throttled.rate';
@@ -68,7 +68,11 @@ export class FakeKafka {
       this.brokers.set(id, { isLive: true, hasFailedDisk: false, strays: new Map(), configs: new Map() });
     for (const { topic, partition, replicas, isr, leader } of partitions) {
       if (!this.topics.has(topic))
-        this.topics.set(topic, { id: `id-of-${this.topics.size}`, configs: new Map(), partitions: [] });
+        this.topics.set(topic, {
+          id: `id-of-${String(this.topics.size).padStart(2, '0')}`,
+          configs: new Map(),
+          partitions: [],
+        });
       const state = {
         replicas: [...replicas],
         isr: [...isr],

@@ -51,6 +51,9 @@ const wrapped = (error: string) =>
   `Error: ${error}\njava.util.concurrent.ExecutionException: ${error}${FRAMES}\nCaused by: ${error}`;
 const nameOf = ({ topic, partition }: Row) => `${topic}-${partition}`;
 
+/** A call that a run makes, through a tool or as a request. */
+export type Call = Pick<ToolCall, 'action' | 'rows' | 'hidesRates' | 'value' | 'run'>;
+
 /** One run of a tool. */
 export class ToolCall {
   readonly #kafka: FakeKafka;

@@ -8,30 +8,31 @@ import {
   type Steps,
 } from '../../../../src/kafka/index.ts';
 import { readPlanJson } from '../../../../src/kafka/output/plan-file.ts';
-import type { Tools } from '../../../../src/kafka/run/tools/tools.ts';
 import type { Workspace } from '../../../../src/kafka/run/directory/workspace.ts';
 import type { Clock } from '../../../../src/platform/clock.ts';
 import type { FakeKafka } from './fake-kafka.ts';
-import { ToolCall } from './fake-tools.ts';
+import { ToolCall, type Call } from './fake-tools.ts';
 import { planOf } from './plans.ts';
 import { replicate } from './replication.ts';
+import { adminMakerFor, current } from './ways.ts';
 
 /** No test needs this many, so a run that makes them does not end. */
-const MOST_CALLS = 5_000;
-const CALL_MS = 2_000;
+const MOST_CALLS = { tools: 5_000, direct: 100_000 };
+const CALL_MS = { tools: 2_000, direct: 5 };
 
-type Result = ReturnType<ToolCall['run']>;
+type Result = ReturnType<Call['run']>;
 type Options = Partial<RunOptions> & { readonly rollback?: boolean };
 
-/** A plan for a fake cluster, with the directory and the machine that run it. Time passes only in tools and pauses. */
+/** A plan for a fake cluster, with the directory and the machine that run it. Time passes only in calls and pauses. */
 export class Operator {
   readonly kafka: FakeKafka;
   readonly plan: Steps;
-  readonly calls: ToolCall[] = [];
+  way = current.way;
+  readonly calls: Call[] = [];
   readonly events: RunEvent[] = [];
   readonly missing = new Set<string>();
-  /** Makes each call of a tool. A test replaces it, to act before or after the call. */
-  around: (call: ToolCall) => Result = (call) => call.run();
+  /** Makes each call. A test replaces it, to act before or after the call. */
+  around: (call: Call) => Result = (call) => call.run();
   /** The number of calls before each pause. */
   readonly pauses: number[] = [];
   /** Called at each pause, before the replicas fetch. */
@@ -68,7 +69,7 @@ export class Operator {
     return this.events.map((event) => (event.type === 'note' ? `${event.text}\n` : '')).join('');
   }
 
-  callsOf(action: string): ToolCall[] {
+  callsOf(action: string): Call[] {
     return this.calls.filter((call) => call.action.endsWith(action));
   }
 
@@ -107,16 +108,8 @@ export class Operator {
 
   #run({ rollback, ...options }: Options): Run {
     this.#controller = new AbortController();
-    const tools: Tools = {
-      has: (tool) => !this.missing.has(tool),
-      run: async (tool, args) => {
-        const call = new ToolCall(this.kafka, tool, args, () => this.#request);
-        if (this.calls.push(call) > MOST_CALLS) throw new Error(`the run does not end:\n${this.notes}`);
-        this.pass(CALL_MS);
-        return this.around(call);
-      },
-    };
     const workspace: Workspace = {
+      checkLock() {},
       request: (json) => ((this.#request = json), 'request.json'),
       readClaims: () => (this.claims === null ? null : { text: this.claims, source: 'throttles.json' }),
       writeClaims: async (text) => void (this.claims = text),
@@ -135,10 +128,27 @@ export class Operator {
         return {};
       },
     } as unknown as Clock;
+    const tell = (event: RunEvent) => this.events.push(event);
+    const makeAdmin = adminMakerFor(this.way, this.kafka, {
+      // A wait inside a call is no pause of the run.
+      clock: {
+        ...clock,
+        setTimeout: (callback: () => void, ms: number) => (this.pass(ms), queueMicrotask(callback), {}),
+      } as unknown as Clock,
+      missing: this.missing,
+      readRequest: () => this.#request,
+      note: (text) => tell({ type: 'note', text }),
+      make: async (call) => {
+        if (this.calls.push(call) > MOST_CALLS[this.way])
+          throw new Error(`the run does not end:\n${this.notes}`);
+        this.pass(CALL_MS[this.way]);
+        return this.around(call);
+      },
+    });
     return new Run(
       rollback === true ? reversePlan(this.plan) : this.plan,
       { stallTimeoutMs: 300_000, ...options },
-      { tools, workspace, clock, signal: this.#controller.signal, tell: (event) => this.events.push(event) },
+      { makeAdmin, workspace, clock, signal: this.#controller.signal, tell },
     );
   }
 }

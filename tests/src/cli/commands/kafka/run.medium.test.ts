@@ -200,7 +200,7 @@ describe('with --bootstrap-server', () => {
       const { code, out, note } = await kafka(...args, '--out', at('new'));
       expect([code, note, calls()]).toEqual([
         0,
-        '',
+        expect.stringMatching(/^note: using Kafka's tools\. --via direct .*\n$/),
         [
           'kafka-topics.sh|--bootstrap-server|k:1|--describe|--command-config|c',
           'kafka-broker-api-versions.sh|--bootstrap-server|k:1|--command-config|c',
@@ -216,6 +216,32 @@ describe('with --bootstrap-server', () => {
       );
     },
   );
+
+  it.each<[string[], Record<string, string>, RegExp]>([
+    [[], { PATH: 'kafka home/bin' }, /^note: using Kafka's tools/],
+    [['--via', 'tools'], { PATH: 'kafka home/bin', KAFKA_VIA: 'direct' }, /^$/],
+    [[], { KAFKA_BIN: 'kafka home', KAFKA_VIA: 'tools' }, /^$/],
+    [['--via', 'tools'], {}, /cannot find kafka-topics in the PATH/],
+    [[], { KAFKA_BIN: 'nowhere' }, /cannot find kafka-topics in .*--via direct/],
+    // Only the direct way reads the file itself.
+    [[], {}, /no such file: c/],
+    [['--via', 'direct'], { KAFKA_BIN: 'kafka home' }, /no such file: c/],
+    [[], { PATH: 'kafka home/bin', KAFKA_VIA: 'direct' }, /no such file: c/],
+    [[], { KAFKA_VIA: 'java' }, /KAFKA_VIA=java is invalid/],
+  ])('chooses its way by %j and %j', async (args, { PATH, KAFKA_BIN, ...env }, expected) => {
+    const { note } = await runCli(
+      ['kafka', 'levels', '--bootstrap-server', 'k:1', '--command-config', 'c', ...args],
+      {
+        env: {
+          ...env,
+          HOME: home,
+          PATH: PATH ? `${at(PATH)}:${process.env['PATH']}` : '',
+          KAFKA_BIN: KAFKA_BIN ? at(KAFKA_BIN) : '',
+        },
+      },
+    );
+    expect(note).toMatch(expected);
+  });
 
   it('asks for cordons only if the command places replicas', async () => {
     writeFileSync(at('kafka home', 'bin', 'kafka-configs.sh'), TOOL, { mode: 0o755 });

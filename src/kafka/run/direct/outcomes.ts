@@ -1,0 +1,42 @@
+// The error codes in Kafka's responses.
+import { API_ERROR } from 'kafka-ts';
+import { CallFailure, MissingRight } from '../call-failure.ts';
+
+/** A broker that is stopping, starting or no longer the controller answers with these. */
+const PASSING: readonly number[] = [API_ERROR.NOT_CONTROLLER, API_ERROR.REQUEST_TIMED_OUT];
+const REFUSALS: readonly number[] = [
+  API_ERROR.CLUSTER_AUTHORIZATION_FAILED,
+  API_ERROR.TOPIC_AUTHORIZATION_FAILED,
+];
+const MAX_MESSAGE_CHARS = 300;
+
+/** A response, or one of its rows. */
+export interface Outcome {
+  readonly errorCode: number;
+  readonly errorMessage?: string | null;
+}
+
+/** The cluster has not answered, but may well do so in a moment. */
+export class Unanswered extends CallFailure {}
+
+export function errorText({ errorCode, errorMessage }: Outcome): string {
+  const name = Object.entries(API_ERROR).find(([, code]) => code === errorCode)?.[0] ?? `error ${errorCode}`;
+  return errorMessage ? `${name}: ${errorMessage.slice(0, MAX_MESSAGE_CHARS)}` : name;
+}
+
+/**
+ * @param right The ACL that the call needs, as in `Alter on the cluster`.
+ * @throws CallFailure for the first outcome that is an error
+ */
+export function check(call: string, right: string, outcomes: readonly Outcome[]): void {
+  const failed = outcomes.find(({ errorCode }) => errorCode !== 0);
+  if (failed === undefined) return;
+  const { errorCode } = failed;
+  // The message of a controller's refusal is a dump of the request.
+  if (REFUSALS.includes(errorCode))
+    throw new MissingRight(
+      call,
+      `${errorText({ errorCode })}. The user of --command-config needs the ACL for ${right}`,
+    );
+  throw new (PASSING.includes(errorCode) ? Unanswered : CallFailure)(call, errorText(failed));
+}

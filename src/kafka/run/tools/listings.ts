@@ -1,0 +1,44 @@
+import { CallFailure } from '../call-failure.ts';
+import type { ClientOptions } from '../client.ts';
+import { doWithout, isOptional, LISTINGS, type ListingName } from '../listings.ts';
+import { explained } from './failures.ts';
+import { findTools } from './tools.ts';
+
+const ARGUMENTS: Record<ListingName, readonly string[]> = {
+  topics: ['--describe'],
+  brokers: [],
+  logDirs: ['--describe'],
+  // `--all` also shows a cordon in a broker's own properties.
+  configs: ['--describe', '--entity-type', 'brokers', '--all'],
+};
+
+/** Implements `KafkaClient.list`. */
+export async function listWithTools(
+  options: ClientOptions,
+  wanted: readonly ListingName[],
+  mayHaveNoTopic: boolean,
+): Promise<Map<ListingName, string>> {
+  const needed = wanted.filter((name) => !isOptional(name)).map((name) => LISTINGS[name].tool);
+  const tools = findTools(options, needed);
+  const texts = new Map<ListingName, string>();
+  for (const name of wanted) {
+    const call = { tool: LISTINGS[name].tool, args: ARGUMENTS[name] };
+    const result = tools.has(call.tool) ? await tools.run(call.tool, call.args) : null;
+    if (result?.isOk === true && name === 'topics' && mayHaveNoTopic && !result.stdout.includes('Topic:'))
+      continue;
+    if (result?.isOk === true && result.stdout.trim() !== '') {
+      texts.set(name, result.stdout);
+      continue;
+    }
+    // Most clusters have no cordon, so only a tool that fails is worth a note.
+    if (result === null && name === 'configs') continue;
+    const reason =
+      result === null
+        ? 'it is not among the tools'
+        : result.isOk
+          ? 'it has listed nothing'
+          : explained(result, call, texts.size > 0);
+    doWithout(name, new CallFailure(call.tool, reason), options.note);
+  }
+  return texts;
+}

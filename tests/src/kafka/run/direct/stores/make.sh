@@ -1,0 +1,38 @@
+#!/bin/sh
+# Makes the key stores of access.test.ts with OpenSSL and Java's keytool. The keys protect nothing.
+set -eu
+cd "$(dirname "$0")"
+rm -f ./*.pem ./*.key ./*.jks ./*.p12
+
+# Usage: certify NAME KEY_TYPE [OPTION...]
+certify() {
+  name=$1 type=$2
+  shift 2
+  openssl req -x509 -newkey "$type" -nodes -days 36500 -subj "/CN=$name" -keyout "$name.key" -out "$name.pem" "$@" 2>/dev/null
+}
+openssl ecparam -name prime256v1 -out curve.pem
+certify ca rsa:2048
+certify other-ca ec:curve.pem
+certify issuer ec:curve.pem -CA ca.pem -CAkey ca.key
+for name in server ec; do
+  certify $name ec:curve.pem -CA issuer.pem -CAkey issuer.key -addext basicConstraints=CA:FALSE -addext subjectAltName=DNS:localhost
+done
+certify rsa rsa:2048 -CA issuer.pem -CAkey issuer.key -addext basicConstraints=CA:FALSE
+openssl pkcs8 -topk8 -in ec.key -passout pass:key-secret | cat - ec.pem issuer.pem >ec-encrypted.pem
+
+old=-J-Dkeystore.pkcs12.legacy
+trust() { keytool -importcert -noprompt -file ca.pem -storepass store-secret "$@" 2>/dev/null; }
+trust -storetype JKS -keystore trust.jks
+trust -storetype PKCS12 -keystore trust.p12
+trust -storetype PKCS12 -keystore trust-java8.p12 $old
+# Usage: convert NAME OPTION...
+convert() {
+  name=$1
+  shift
+  openssl pkcs12 -export -name client -inkey "$name.key" -in "$name.pem" -certfile issuer.pem -passout pass:store-secret -out both.p12
+  keytool -importkeystore -srckeystore both.p12 -srcstorepass store-secret -srcalias client -deststorepass store-secret "$@" 2>/dev/null
+}
+convert ec -deststoretype JKS -destkeystore ec.jks -destkeypass key-secret
+convert ec -deststoretype PKCS12 -destkeystore ec.p12
+convert rsa -deststoretype PKCS12 -destkeystore rsa-java8.p12 $old
+rm both.p12 curve.pem ca.key other-ca.key issuer.key rsa.key rsa.pem
