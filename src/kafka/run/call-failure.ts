@@ -13,8 +13,8 @@ export class CallFailure extends EvenkeelError {
   }
 }
 
-/** Kafka has refused a call for lack of an ACL, so another try would fail too. */
-export class MissingRight extends CallFailure {}
+/** Kafka has refused the login, or a call for lack of an ACL, so another try would fail too. */
+export class Refusal extends CallFailure {}
 
 /** For `catch`: turns the failure of a call into `null`. */
 export function unlessCallFailure(error: unknown): null {

@@ -1,5 +1,5 @@
 import type { Clock } from '../../platform/clock.ts';
-import { CallFailure, MissingRight } from './call-failure.ts';
+import { CallFailure, Refusal } from './call-failure.ts';
 import { sleep } from './sleep.ts';
 
 /** The shortest and the longest pause. */
@@ -35,8 +35,7 @@ export class Pace {
       try {
         return await work(tries === 1);
       } catch (error) {
-        if (!(error instanceof CallFailure) || error instanceof MissingRight || tries === MOST_TRIES)
-          throw error;
+        if (!(error instanceof CallFailure) || error instanceof Refusal || tries === MOST_TRIES) throw error;
         this.#options.noteOnce(`${error.message}. The run tries again`);
         await this.pause(tries);
       }

@@ -1,5 +1,5 @@
 // Gives the direct calls of a run the patience that Kafka's tools have by themselves.
-import type { Clock, Timer } from '../../../platform/clock.ts';
+import type { Clock } from '../../../platform/clock.ts';
 import { SLOW_MS } from '../call-failure.ts';
 import type { Workspace } from '../directory/workspace.ts';
 import { sleep } from '../sleep.ts';
@@ -11,8 +11,6 @@ const PATIENCE_MS = 60_000;
 const REPEAT_MS = 1_000;
 /** A broker learns of a change a moment after the controller has confirmed it, so a read keeps this distance from a write. */
 const SETTLE_MS = 500;
-/** An interrupted run waits this long for the answer to a write, so that its last poll shows the effect. */
-const LAST_WRITE_MS = 2_000;
 
 export interface CallOptions {
   readonly brokers: Brokers;
@@ -39,7 +37,7 @@ export class Calls {
     const startMs = clock.now();
     for (let isNoted = false; ;) {
       try {
-        return await this.#untilAborted(call, 0);
+        return await this.#untilAborted(call);
       } catch (error) {
         const waitedMs = clock.now() - startMs;
         const mayRepeat = error instanceof Unanswered && signal !== undefined && brokers.hasAnswered;
@@ -51,33 +49,36 @@ export class Calls {
     }
   }
 
-  /** A write is not repeated here, since the run must first poll the cluster again. */
+  /**
+   * A write is not repeated here, since the run must first poll the cluster again. An interrupt waits for its answer, because
+   * the run would forget a setting that took effect only after its last poll.
+   */
   async write<T>(call: () => Promise<T>): Promise<T> {
-    const { clock, workspace, lastWrite } = this.#options;
+    const { brokers, clock, signal, workspace, lastWrite } = this.#options;
+    signal?.throwIfAborted();
     workspace.checkLock();
     try {
-      return await this.#untilAborted(call, LAST_WRITE_MS);
+      return await call();
+    } catch (error) {
+      // A broker that is cut off from the controller still answers reads, with what it knew last.
+      if (error instanceof Unanswered) brokers.changeSeed();
+      throw error;
     } finally {
       lastWrite.atMs = clock.now();
+      signal?.throwIfAborted();
     }
   }
 
   /** The library cannot abort a request, so this only stops waiting for it. */
-  async #untilAborted<T>(call: () => Promise<T>, graceMs: number): Promise<T> {
-    const { clock, signal } = this.#options;
-    signal?.throwIfAborted();
-    let timer: Timer | undefined;
-    let abort = (): void => {};
-    const aborted = new Promise<never>((_resolve, reject) => {
-      abort = () => void (timer = clock.setTimeout(() => reject(signal!.reason as Error), graceMs));
-    });
-    signal?.addEventListener('abort', abort, { once: true });
-    try {
-      return await Promise.race([call(), aborted]);
-    } finally {
-      signal?.removeEventListener('abort', abort);
-      if (timer !== undefined) clock.clearTimeout(timer);
+  #untilAborted<T>(call: () => Promise<T>): Promise<T> {
+    const { signal } = this.#options;
+    return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
-    }
+      const abort = (): void => reject(signal!.reason as Error);
+      signal?.addEventListener('abort', abort, { once: true });
+      call()
+        .finally(() => signal?.removeEventListener('abort', abort))
+        .then(resolve, reject);
+    });
   }
 }

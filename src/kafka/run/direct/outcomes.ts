@@ -1,6 +1,6 @@
 // The error codes in Kafka's responses.
 import { API_ERROR } from 'kafka-ts';
-import { CallFailure, MissingRight } from '../call-failure.ts';
+import { CallFailure, Refusal } from '../call-failure.ts';
 
 /** A broker that is stopping, starting or no longer the controller answers with these. */
 const PASSING: readonly number[] = [API_ERROR.NOT_CONTROLLER, API_ERROR.REQUEST_TIMED_OUT];
@@ -34,7 +34,7 @@ export function check(call: string, right: string, outcomes: readonly Outcome[])
   const { errorCode } = failed;
   // The message of a controller's refusal is a dump of the request.
   if (REFUSALS.includes(errorCode))
-    throw new MissingRight(
+    throw new Refusal(
       call,
       `${errorText({ errorCode })}. The user of --command-config needs the ACL for ${right}`,
     );

@@ -52,7 +52,9 @@ function readPkcs12(bytes: Buffer, password = ''): Store {
     chain.push(last);
     next = certificates.find((each) => !chain.includes(each) && last.checkIssued(each));
   }
-  return { certificates: certificates.map(String), identity: { key: keyPem(der), chain: chain.map(String) } };
+  // Java does not trust the issuers of a key's certificate, unless the store has them once more.
+  const trusted = certificates.filter((each) => chain.indexOf(each) < 1);
+  return { certificates: trusted.map(String), identity: { key: keyPem(der), chain: chain.map(String) } };
 }
 
 /** The libraries for JKS read only RSA keys. The format is a count and a list of entries, followed by a digest. */

@@ -5,6 +5,7 @@ import { scram } from './scram.ts';
 const MECHANISMS = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512'] as const;
 const JAAS = 'sasl.jaas.config';
 const MAX_JAAS_CHARS = 16_384;
+const QUOTED_OR_COMMENT = /("(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*')|\/\/.*|\/\*[^]*?\*\//g;
 const MODULE = /^([\w.$]+)\s+(?:required|requisite|sufficient|optional)\b/i;
 const OPTION = /\s*([\w.-]+)\s*=\s*(?:"((?:\\.|[^"\\])*)"|'((?:\\.|[^'\\])*)'|([^\s;"']+))/gy;
 const ESCAPES: Readonly<Record<string, string>> = {
@@ -34,7 +35,7 @@ export function saslOf(properties: Properties): SASLProvider {
     );
   if (!/\.(?:Plain|Scram)LoginModule$/.test(entry.module))
     throw properties.needsTools(JAAS, 'has a login module of its own');
-  if (entry.options.get('tokenauth') === 'true')
+  if (entry.options.get('tokenauth')?.toLowerCase() === 'true')
     throw properties.needsTools(JAAS, 'logs in with a delegation token');
   const [username, password] = [entry.options.get('username'), entry.options.get('password')];
   if (!username || !password) throw properties.error(JAAS, 'lacks the username or the password');
@@ -43,8 +44,10 @@ export function saslOf(properties: Properties): SASLProvider {
 }
 
 /** Reads `Module required key="value" …;`, or returns `null`. */
-export function readJaas(text: string): { module: string; options: Map<string, string> } | null {
-  const head = text.length > MAX_JAAS_CHARS ? null : MODULE.exec(text);
+export function readJaas(entry: string): { module: string; options: Map<string, string> } | null {
+  if (entry.length > MAX_JAAS_CHARS) return null;
+  const text = entry.replaceAll(QUOTED_OR_COMMENT, (_all, quoted?: string) => quoted ?? ' ').trim();
+  const head = MODULE.exec(text);
   if (head === null) return null;
   const rest = text.slice(head[0].length);
   const matches = [...rest.matchAll(OPTION)];

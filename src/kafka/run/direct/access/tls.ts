@@ -72,6 +72,12 @@ async function readStore(properties: Properties, kind: 'keystore' | 'truststore'
   const path = properties.get(key);
   if (!path) return null;
   const bytes = await readBinaryFile(path, MAX_STORE_BYTES).catch((error: EvenkeelError) => {
+    // A line that ends with a backslash takes in the next one, which may have a password.
+    if (/=|password/i.test(path))
+      throw properties.error(
+        key,
+        'names no file that can be read. Check that its line does not end with a backslash',
+      );
     throw new EvenkeelError(error.code, `${key}: ${error.message}`);
   });
   const text = decodeLeniently(bytes);
@@ -83,7 +89,11 @@ async function readStore(properties: Properties, kind: 'keystore' | 'truststore'
     return readKeyStore(bytes, password, keyPassword);
   } catch (error) {
     if (!(error instanceof StoreProblem)) throw error;
-    throw properties.error(key, `cannot be read: ${error.message}`);
+    const hasTwoPasswords = keyPassword !== null && keyPassword !== password;
+    const note = hasTwoPasswords
+      ? ". If it is PKCS12 and its key has a password of its own, only Kafka's tools can read it"
+      : '';
+    throw properties.error(key, `cannot be read: ${error.message}${note}`);
   }
 }
 

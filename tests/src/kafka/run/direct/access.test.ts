@@ -126,6 +126,12 @@ describe('TLS', () => {
 
   it.each<[string, string, Server, RegExp]>([
     ['another CA', SSL + store('trust', 'other-ca.pem'), { tls: TLS }, /certificate.*Check the certificates/],
+    [
+      'a trust store that has the issuer only in the chain of a key',
+      SSL + store('trust', 'ec.p12'),
+      { tls: TLS },
+      /Check the certificates/,
+    ],
     ['no trust store', SSL, { tls: TLS }, /certificate.*Check the certificates/],
     ['another name', TRUSTING, { tls: TLS, host: '127.0.0.1' }, /does not match.*Check the certificates/],
     [
@@ -161,6 +167,7 @@ describe('SASL', () => {
 
   it.each([
     ['username="op" password="a secret;="', 'a secret;='],
+    ['/* the user */ username="op" password="//secret"; // in production', '//secret'],
     ["username=op password = 'se\\\\'cret'", "se'cret"],
     ['username="op" password="s\\u00e9cret"', 'sécret'],
   ])('logs in with PLAIN and %s', async (options, password) => {
@@ -246,6 +253,10 @@ it.each<[string, RegExp]>([
   [SSL + store('key', 'ec-encrypted.pem'), /ssl\.keystore\.location .* Check ssl\.key\.password/],
   [SSL + store('key', 'none'), /^not_found: ssl\.keystore\.location: no such file/],
   [`a=${'b'.repeat(1e6)}`, /^limit_exceeded/],
+  [
+    `${SSL}ssl.truststore.location=/trust.jks \\\nssl.truststore.password=secret`,
+    /does not end with a backslash/,
+  ],
   ['partitioner.class=a.B\nssl.truststore.location=unused', /^ok$/],
 ])('a file is used, or the error names its setting: case %#', async (properties, outcome) => {
   expect(await connect(properties)).toMatch(outcome);
