@@ -88,7 +88,7 @@ export class Alarms<Document> {
       running: new Map(),
       waiting: new Map(),
       unfinished: new Map(),
-      searchedAtMs: this.#options.clock.wallNow(),
+      searchedAtMs: 0,
     };
     this.#shards = documents.host.shards;
     this.#owned.set(shard, owned);
