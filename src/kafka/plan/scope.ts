@@ -264,7 +264,7 @@ function checkFactor({ name, minInSync, partitions }: Topic, factor = Infinity):
 function brokerDown(partition: Partition, { live, removed, whyNotLive }: Brokers): Error {
   const down = ascending(partition.replicas.filter((id) => !live.has(id) && !removed.has(id)));
   return invalid(
-    `${nameOf(partition)} has a replica on ${brokersText(down)}, which ${down.length === 1 ? 'is' : 'are'} ${whyNotLive}. Kafka refuses a reassignment that names a broker that is down. Start it and list the brokers again for --brokers, or replace its replicas with --remove ${down.join()}`,
+    `${nameOf(partition)} has a replica on ${brokersText(down)}, which ${down.length === 1 ? 'is' : 'are'} ${whyNotLive}. Kafka refuses a reassignment that names a broker that is down. Start it and plan again, with a new listing if you give --brokers, or replace its replicas with --remove ${down.join()}`,
   );
 }
 

@@ -51,11 +51,15 @@ export class Properties {
     const value = (this.get(key) || usual).toUpperCase();
     const found = choices.find((each) => each === value);
     if (found !== undefined) return found;
-    // A longer value may have taken in the next line, and so a password.
-    const shown = /^[\w-]{1,20}$/.test(value) ? value : 'a value';
+    // The value is not shown, since it may have taken in the next line, and so a password.
+    if (!/^[\w-]{1,20}$/.test(value))
+      throw this.error(
+        key,
+        `must be ${choices.join(' or ')}, with neither a comment nor a backslash after it`,
+      );
     throw this.needsTools(
       key,
-      `${this.get(key) ? 'is' : 'defaults to'} ${shown}, and not ${choices.join(' or ')}`,
+      `${this.get(key) ? 'is' : 'defaults to'} ${value}, and not ${choices.join(' or ')}`,
     );
   }
 

@@ -38,7 +38,11 @@ export function saslOf(properties: Properties): SASLProvider {
   if (entry.options.get('tokenauth')?.toLowerCase() === 'true')
     throw properties.needsTools(JAAS, 'logs in with a delegation token');
   const [username, password] = [entry.options.get('username'), entry.options.get('password')];
-  if (!username || !password) throw properties.error(JAAS, 'lacks the username or the password');
+  if (!username || !password)
+    throw properties.error(
+      JAAS,
+      'lacks the username or the password. If it goes on in the next line, its line must end with a backslash, and no space after that',
+    );
   if (mechanism === 'PLAIN') return saslPlain({ username, password });
   return scram(mechanism === 'SCRAM-SHA-256' ? 256 : 512, username, password);
 }

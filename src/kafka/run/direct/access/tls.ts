@@ -5,6 +5,7 @@ import type { Store } from './key-stores.ts';
 import type { Properties } from './properties.ts';
 
 const MAX_STORE_BYTES = 5_000_000;
+const BACKSLASHES = String.raw`. In a properties file, write each backslash of a path as / or \\`;
 const STORE_TYPES = ['JKS', 'PKCS12', 'PEM'];
 const VERSIONS = ['TLSv1.2', 'TLSv1.3'] as const;
 
@@ -78,7 +79,10 @@ async function readStore(properties: Properties, kind: 'keystore' | 'truststore'
         key,
         'names no file that can be read. Check that its line does not end with a backslash',
       );
-    throw new EvenkeelError(error.code, `${key}: ${error.message}`);
+    throw new EvenkeelError(
+      error.code,
+      `${key}: ${error.message}${/^[a-z]:[^/\\]/i.test(path) ? BACKSLASHES : ''}`,
+    );
   });
   const text = decodeLeniently(bytes);
   if (text.includes('-----BEGIN ')) return readPem(text);
@@ -93,7 +97,7 @@ async function readStore(properties: Properties, kind: 'keystore' | 'truststore'
     const note = hasTwoPasswords
       ? ". If it is PKCS12 and its key has a password of its own, only Kafka's tools can read it"
       : '';
-    throw properties.error(key, `cannot be read: ${error.message}${note}`);
+    throw properties.error(key, `cannot be read with ssl.${kind}.password: ${error.message}${note}`);
   }
 }
 

@@ -236,7 +236,7 @@ it.each<[string, RegExp]>([
   ['security.protocol=SASL_SSL', /sasl\.mechanism .* defaults to GSSAPI.*Kafka's tools can/],
   [sasl('OAUTHBEARER', 'clientSecret="secret"'), /sasl\.mechanism .* is OAUTHBEARER.*Kafka's tools can/],
   [sasl('AWS_MSK_IAM', ''), /sasl\.mechanism .* is AWS_MSK_IAM.*Kafka's tools can/],
-  [sasl('PLAIN \\\n password=secret', ''), /sasl\.mechanism .* is a value/],
+  [sasl('PLAIN \\\n password=secret', ''), /sasl\.mechanism .* must be PLAIN or/],
   [sasl('SCRAM-SHA-256', 'username=a password=secret tokenauth=true'), /delegation token.*Kafka's tools can/],
   ['security.protocol=SASL_SSL\nsasl.mechanism=PLAIN', /sasl\.jaas\.config .* is missing.*Kafka's tools can/],
   [sasl('PLAIN', 'username=a password="secret'), /sasl\.jaas\.config .* must be like/],
@@ -257,6 +257,7 @@ it.each<[string, RegExp]>([
     `${SSL}ssl.truststore.location=/trust.jks \\\nssl.truststore.password=secret`,
     /does not end with a backslash/,
   ],
+  [`${SSL}ssl.truststore.location=C:\\kafka\\trust.p12`, /write each backslash/],
   ['partitioner.class=a.B\nssl.truststore.location=unused', /^ok$/],
 ])('a file is used, or the error names its setting: case %#', async (properties, outcome) => {
   expect(await connect(properties)).toMatch(outcome);
