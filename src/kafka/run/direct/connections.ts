@@ -4,7 +4,7 @@ import { Broker } from 'kafka-ts/dist/broker.js';
 import type { Api } from 'kafka-ts/dist/utils/api.js';
 import { addressText } from '../listings.ts';
 import type { Access } from './access/access.ts';
-import { errorText } from './outcomes.ts';
+import { errorText, NoResponse } from './outcomes.ts';
 
 export type { Api };
 
@@ -16,17 +16,6 @@ const CLOSED_BY_BROKER = /Socket closed|ECONNRESET|EPIPE/;
 export interface Address {
   readonly host: string;
   readonly port: number;
-}
-
-/** A request has had no response. */
-export class NoResponse extends Error {
-  /** `login` means that the broker has refused the login, or has not proved who it is. */
-  readonly stage: 'connection' | 'login' | 'request';
-
-  constructor(stage: NoResponse['stage'], reason: string) {
-    super(reason);
-    this.stage = stage;
-  }
 }
 
 export interface Transport {

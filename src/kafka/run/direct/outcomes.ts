@@ -1,4 +1,4 @@
-// The error codes in Kafka's responses.
+// The ways in which a request can fail.
 import { API_ERROR } from 'kafka-ts';
 import { CallFailure, Refusal } from '../call-failure.ts';
 
@@ -14,6 +14,17 @@ const MAX_MESSAGE_CHARS = 300;
 export interface Outcome {
   readonly errorCode: number;
   readonly errorMessage?: string | null;
+}
+
+/** A request has had no response. */
+export class NoResponse extends Error {
+  /** `login` means that the broker has refused the login, or has not proved who it is. */
+  readonly stage: 'connection' | 'login' | 'request';
+
+  constructor(stage: NoResponse['stage'], reason: string) {
+    super(reason);
+    this.stage = stage;
+  }
 }
 
 /** The cluster has not answered, but may well do so in a moment. */

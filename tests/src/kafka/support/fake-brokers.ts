@@ -1,6 +1,7 @@
 // Kafka's protocol in front of a FakeKafka, with objects in place of bytes. `run/direct/wire.test.ts` holds it to a real Kafka's answers.
 import { API, API_ERROR } from 'kafka-ts';
-import { NoResponse, type Transport } from '../../../../src/kafka/run/direct/connections.ts';
+import type { Transport } from '../../../../src/kafka/run/direct/connections.ts';
+import { NoResponse } from '../../../../src/kafka/run/direct/outcomes.ts';
 import { isMoving, type FakeKafka } from './fake-kafka.ts';
 import type { Call, Row } from './fake-tools.ts';
 
@@ -14,19 +15,19 @@ export class Request implements Call {
   readonly #kafka: FakeKafka;
   readonly #broker: number;
   readonly #key: number;
-  readonly #body: any;
+  readonly #body;
   readonly rows: Row[];
   hidesRates = false;
-  response: any;
+  response;
 
-  constructor(kafka: FakeKafka, broker: number, { apiKey }: { apiKey: number }, body: any) {
+  constructor(kafka: FakeKafka, broker: number, { apiKey }: { apiKey: number }, body) {
     this.#kafka = kafka;
     this.#broker = broker;
     this.#key = apiKey;
     this.#body = body;
     this.rows = (apiKey === API.ALTER_PARTITION_REASSIGNMENTS.apiKey ? body.topics : []).flatMap(
-      ({ name, partitions }: any) =>
-        partitions.map(({ partitionIndex, replicas }: any) => ({
+      ({ name, partitions }) =>
+        partitions.map(({ partitionIndex, replicas }) => ({
           topic: name,
           partition: partitionIndex,
           replicas,
@@ -78,9 +79,9 @@ export class Request implements Call {
     const { action } = this;
     if (this.#key === API.METADATA.apiKey) return this.#metadata();
     if (this.#key === API.DESCRIBE_CONFIGS.apiKey)
-      return { results: this.#body.resources.map((each: any) => this.#describe(each)) };
+      return { results: this.#body.resources.map((each) => this.#describe(each)) };
     if (action.endsWith('--alter'))
-      return { responses: this.#body.resources.map((each: any) => this.#alter(each)) };
+      return { responses: this.#body.resources.map((each) => this.#alter(each)) };
     if (action.endsWith('--describe')) return this.#logDirs();
     if (action.endsWith('--election-type')) return this.#elect();
     if (action.endsWith('--list')) return this.#list();
@@ -94,8 +95,7 @@ export class Request implements Call {
   #metadata() {
     const { live, topics, hidden } = this.#kafka;
     const names: string[] =
-      this.#body.topics?.map(({ name }: any) => name) ??
-      [...topics.keys()].filter((name) => !hidden.has(name));
+      this.#body.topics?.map(({ name }) => name) ?? [...topics.keys()].filter((name) => !hidden.has(name));
     return {
       clusterId: 'cluster',
       controllerId: live.at(-1),
@@ -117,7 +117,7 @@ export class Request implements Call {
     };
   }
 
-  #settingsOf({ resourceType, resourceName }: any): Map<string, string> | undefined {
+  #settingsOf({ resourceType, resourceName }): Map<string, string> | undefined {
     const { topics, brokers, defaults } = this.#kafka;
     if (resourceType === TOPIC) return topics.get(resourceName)?.configs;
     if (resourceName === '') return defaults;
@@ -125,7 +125,7 @@ export class Request implements Call {
     return brokers.get(this.#broker)!.configs;
   }
 
-  #describe(resource: any) {
+  #describe(resource) {
     const { resourceType, resourceName, configurationKeys } = resource;
     const settings = this.#settingsOf(resource);
     const isBroker = resourceType !== TOPIC && resourceName !== '';
@@ -148,10 +148,10 @@ export class Request implements Call {
     };
   }
 
-  #alter(resource: any) {
+  #alter(resource) {
     const settings = this.#settingsOf(resource);
     if (settings === undefined) return NO_TOPIC;
-    if (new Set(resource.configs.map(({ name }: any) => name)).size < resource.configs.length)
+    if (new Set(resource.configs.map(({ name }) => name)).size < resource.configs.length)
       return { errorCode: API_ERROR.INVALID_REQUEST, errorMessage: 'Error due to duplicate config keys' };
     for (const { name, configOperation, value } of resource.configs) {
       const entries = (settings.get(name) ?? '').split(',').filter((entry) => entry !== '');
@@ -208,7 +208,7 @@ export class Request implements Call {
       partition.leader = preferred;
       return OK;
     };
-    const replicaElectionResults = this.#body.topicPartitions.map(({ topic, partitions }: any) => ({
+    const replicaElectionResults = this.#body.topicPartitions.map(({ topic, partitions }) => ({
       topic,
       partitionResult: partitions.map((index: number) => elect(topic, index)),
     }));
@@ -218,7 +218,7 @@ export class Request implements Call {
   #logDirs() {
     const broker = this.#broker;
     const { hasFailedDisk, strays } = this.#kafka.brokers.get(broker)!;
-    const isAsked = (name: string) => this.#body.topics?.some(({ topic }: any) => topic === name) ?? true;
+    const isAsked = (name: string) => this.#body.topics?.some(({ topic }) => topic === name) ?? true;
     const topics = this.#kafka.partitions
       .filter(
         ({ name, topic, replicas }) =>

@@ -134,7 +134,7 @@ export class Operator {
       clock: {
         ...clock,
         setTimeout: (callback: () => void, ms: number) => (this.pass(ms), queueMicrotask(callback), {}),
-      } as unknown as Clock,
+      },
       missing: this.missing,
       readRequest: () => this.#request,
       note: (text) => tell({ type: 'note', text }),

@@ -2,7 +2,7 @@
 import { createHash, createHmac, pbkdf2, randomUUID } from 'node:crypto';
 import { promisify } from 'node:util';
 import { API, type SASLProvider } from 'kafka-ts';
-import { NoResponse } from '../connections.ts';
+import { NoResponse } from '../outcomes.ts';
 
 /** Kafka's client refuses fewer rounds, which would make the password easier to guess. Far more could only hang the command. */
 const ROUNDS = { least: 4_096, most: 1_000_000 };

@@ -213,7 +213,7 @@ describe('SASL', () => {
       'v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=',
     ];
     const sent: string[] = [];
-    const sendRequest: any = async (_: unknown, { authBytes }: any) => ({
+    const sendRequest = async (_: unknown, { authBytes }) => ({
       authBytes: answers[sent.push(String(authBytes)) - 1],
     });
     await scram(256, 'user', 'pencil', () => nonce.slice(0, 20)).authenticate({ sendRequest });
@@ -278,7 +278,7 @@ describe('damaged input', () => {
         readKeyStore(bytes, undefined, 'key-secret');
         outcomes.add('read');
       } catch (error) {
-        outcomes.add(error instanceof StoreProblem ? 'refused' : `seed ${seed}: ${error}`);
+        outcomes.add(error instanceof StoreProblem ? 'refused' : `seed ${seed}: ${String(error)}`);
       }
     }
     expect([...outcomes].sort()).toEqual(['read', 'refused']);

@@ -11,8 +11,8 @@ export interface Recording {
   readonly broker: number;
   readonly request: string;
   readonly response: string;
-  readonly requestFields: any;
-  readonly responseFields: any;
+  readonly requestFields;
+  readonly responseFields;
 }
 
 export const readRecorded = (name: string): string =>

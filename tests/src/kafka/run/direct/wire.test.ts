@@ -84,9 +84,7 @@ const elect = ({ admin }: Playing) => admin.elect([{ ...MOVE, partition: 1 }]);
 /** Makes the change of a recorded request. */
 function alterAs({ requestFields }: Recording) {
   const [{ resourceType, resourceName: name, configs }] = requestFields.resources;
-  const edits = new Map<string, any>(
-    configs.map(({ name: key, value }: any) => [key, { value, seen: undefined }]),
-  );
+  const edits = new Map(configs.map(({ name: key, value }) => [key, { value, seen: undefined }]));
   return ({ admin }: Playing) =>
     admin.alter({ type: resourceType === 2 ? 'topics' : 'brokers', name }, edits);
 }
@@ -94,8 +92,11 @@ function alterAs({ requestFields }: Recording) {
 function writeTopicAs({ requestFields }: Recording) {
   const [{ name, count = 0, assignments, configs = [] }] = requestFields.topics;
   const existing = Math.max(0, count - assignments.length);
-  const replicas = [...Array(existing).fill([]), ...assignments.map(({ brokerIds }: any) => brokerIds)];
-  const settings = configs.map((each: any) => `${each.name}=${each.value}`);
+  const replicas = [
+    ...Array.from({ length: existing }, () => []),
+    ...assignments.map(({ brokerIds }) => brokerIds),
+  ];
+  const settings = configs.map((each) => `${each.name}=${each.value}`);
   return ({ client }: Playing) =>
     client.writeTopic(name, { existing, replicas } as unknown as NewTopic, settings);
 }
@@ -184,7 +185,9 @@ describe('a read', () => {
       recorded('DescribeLogDirs', 'without ACLs: sizes'),
       recorded('ListPartitionReassignments', 'without ACLs: list'),
     );
-    expect(String(await admin.logDirs({}))).toMatch(/Describe on the cluster$/);
+    expect(await admin.logDirs({})).toMatchObject({
+      message: expect.stringMatching(/Describe on the cluster$/),
+    });
     await expect(admin.reassignments()).rejects.toThrow(/Describe on the cluster$/);
   });
 
