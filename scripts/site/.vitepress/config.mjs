@@ -1,5 +1,6 @@
 import { defineConfig } from 'vitepress';
 import { readers, sitePathOf } from '../pages.mjs';
+import { MINI_SEARCH } from '../search.mjs';
 
 const linkOf = (file) => `/${sitePathOf(file).replace(/\.md$/, '')}`;
 
@@ -49,6 +50,6 @@ export default defineConfig({
     nav: [...nav.slice(0, USERS), { text: 'More', items: nav.slice(USERS) }],
     sidebar,
     outline: [2, 3],
-    search: { provider: 'local' },
+    search: { provider: 'local', options: { miniSearch: MINI_SEARCH } },
   },
 });
