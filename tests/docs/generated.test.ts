@@ -10,6 +10,8 @@ import {
   serveOptions,
 } from '../../scripts/reference/command-reference.ts';
 import { causeTable, findingTable } from '../../scripts/reference/condition-reference.ts';
+import { errorReference } from '../../scripts/reference/error-reference.ts';
+import { figureTable } from '../../scripts/reference/figure-reference.ts';
 import { historyEvents, layoutEvents } from '../../scripts/reference/event-reference.ts';
 import { finalActTable } from '../../scripts/reference/final-act-reference.ts';
 import { LIMITS, limitTable } from '../../scripts/reference/limit-reference.ts';
@@ -37,6 +39,8 @@ const SECTIONS: readonly Section[] = [
   ['api.md', 'methods', methodTable],
   ['api.md', 'roles', roleTables],
   ['api.md', 'reference', methodReference],
+  ['benchmarks.md', 'figures', figureTable],
+  ['errors.md', 'errors', errorReference],
   ['cli.md', 'connection', connectionOptions],
   ['cli.md', 'final acts', finalActTable],
   ['cli.md', 'commands', commandReference],
