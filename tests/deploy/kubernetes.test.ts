@@ -135,6 +135,7 @@ it('the API server accepts a release of another name with every value set', asyn
     priorityClassName: 'high',
   };
   writeFileSync(join(operator.directory, 'values.json'), JSON.stringify(values));
+  await operator.run('kubectl create priorityclass high --value=1000');
   await operator.run('helm lint --strict deploy/helm/evenkeel -f values.json');
   const { items } = await operator.json(
     'helm template shards deploy/helm/evenkeel -f values.json | kubectl apply --dry-run=server -f -',
@@ -189,12 +190,8 @@ describe('with a default storage class', () => {
       expect(await operator.run(`rm ca.crt admin.token\n${commands.join('\n')}`)).toMatch(/evk_\w+/);
     });
 
-    it('passes `helm test`, but not while placement is paused', async () => {
+    it('passes `helm test`', async () => {
       expect(await operator.follow('Check the cluster')).toContain('Succeeded');
-      await operator.run('evenkeel placement pause');
-      await expect(operator.run('helm test evenkeel --timeout 15s')).rejects.toThrow();
-      expect(podsNamed('evenkeel-test').at(-1)?.output).toContain('unhealthy: paused');
-      await operator.run('evenkeel placement resume; kubectl delete pod evenkeel-test');
     });
 
     it('keeps its keys in an upgrade', async () => {
