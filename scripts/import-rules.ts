@@ -77,6 +77,7 @@ const LIGHT = [
   'src/client/connecting/profiles.ts',
   'src/client/connecting/settings.ts',
   'src/protocol/admin.ts',
+  'src/protocol/link-text.ts',
   'src/command/names.ts',
 ];
 

@@ -4,7 +4,7 @@ import { releaseOf } from '../../../../placement/model/broker/traits.ts';
 import { hasWorkerLabel } from '../../../../placement/model/broker/workers.ts';
 import { findingLines, modeLines } from '../../../views/broker-modes.ts';
 import { durationText } from '../../../views/duration.ts';
-import { linkLines } from '../../../protocol/index.ts';
+import { linkLines } from '../../../protocol/link-text.ts';
 import { firstLines } from '../../../platform/text/lists.ts';
 import type { BrokerItem } from '../../../wire/index.ts';
 import { pairsText, table, type Column } from '../../framework/output/output.ts';
