@@ -235,7 +235,7 @@ describe('with --bootstrap-server', () => {
         env: {
           ...env,
           HOME: home,
-          PATH: PATH ? `${at(PATH)}:${process.env['PATH']}` : '',
+          PATH: PATH ? `${at(PATH)}:${process.env['PATH']}` : KAFKA_BIN ? process.env['PATH']! : '',
           KAFKA_BIN: KAFKA_BIN ? at(KAFKA_BIN) : '',
         },
       },
