@@ -170,7 +170,7 @@ describe('with three copies and minInSync 2', () => {
     await world.advance(10_000);
     expect(await run('broker can-stop b2 --wait-timeout 5s', 4)).toContain('b2 is needed by');
     world.after(3_000, () => world.startBroker('b1'));
-    await run('broker can-stop b2 --wait', 4);
+    await run('broker can-stop b2 --wait-timeout 1m', 4);
     expect(await shown('b1')).toMatchObject({ outOfSync: 0 });
   });
 
