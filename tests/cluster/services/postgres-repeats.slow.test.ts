@@ -17,7 +17,7 @@ it('a pool that repeats every statement doubles no insert, update, delete or ala
   for (const item of ['inserted', 'updated']) await Promise.all(keys.map((key) => carts.add(key, item)));
   expect(await carts.delete('k0')).toBe(true);
   const at = new Date();
-  await carts.change('k1', (_, { setAlarm }) => setAlarm(at));
+  await carts.change('k1', (_, change) => change.setAlarm(at));
   await until('the alarm', async () => (await carts.stored()).k1.length > 2);
   expect(tries).toEqual([{ at, tries: 1 }]);
   expect(await carts.stored()).toEqual({
@@ -61,7 +61,7 @@ it('an alarm that is set for yesterday has not waited for a day', async (context
     onAlarm: (_, { key }) => (rings[key].open(), key === '1' && mayEnd.opened),
   });
   for (const key of ['0', '1']) {
-    await carts.change(key, (_, { setAlarm }) => setAlarm(Date.now() - 86_400_000));
+    await carts.change(key, (_, change) => change.setAlarm(Date.now() - 86_400_000));
     await rings[key].opened;
   }
   const delay = carts

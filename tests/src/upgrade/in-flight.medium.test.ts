@@ -80,6 +80,7 @@ describe.each([
     const operator = new Operator(kafka, readPlanJson(files['plan.json']!, 'plan.json'));
     operator.claims = files['throttles.json']!;
     operator.rate = files['rate.json'] ?? null;
+    for (const [name, id] of operator.plan.topics) kafka.topics.get(name)!.id = id!;
     return { kafka, operator, settingsBefore };
   }
 
