@@ -1039,7 +1039,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   },
   {
     name: 'full-broker-leads-on',
-    fault: 'a broker whose disk is full keeps its leaderships',
+    fault: 'a broker whose disk is full gets its leaderships back',
     target: 'server',
     seeds: 10,
     only: 'sickBroker',

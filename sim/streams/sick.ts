@@ -98,10 +98,11 @@ async function setSickness(site: StreamSite, sickness: Sickness, isSick: boolean
   else await site.start(SICK);
 }
 
-/** Checks, for as long as the sickness lasts, that every shard takes appends and that no copy flaps. */
+/** Checks, for as long as the sickness lasts, that every shard takes appends and that no copy or leadership flaps. */
 async function watch(site: StreamSite, producers: readonly Producers[], mostWaitMs: number): Promise<void> {
   const { world, setting } = site;
   const hasLeft = new Set<string>();
+  let hasLedNothing = false;
   for (const endMs = world.nowMs + SICK_MS; world.nowMs < endMs; await world.pause(POLL_MS)) {
     for (const { shard, acknowledgedAtMs } of producers) {
       const waitsMs = Math.round(world.nowMs - acknowledgedAtMs - (setting.pauseMs ?? 0));
@@ -113,6 +114,9 @@ async function watch(site: StreamSite, producers: readonly Producers[], mostWait
       else if (hasLeft.has(shard))
         throw new Error(`bound: the sick copy of ${shard} has joined the in-sync set again`);
     }
+    const led = site.rows.find(({ leader }) => leader === SICK);
+    if (led === undefined) hasLedNothing = true;
+    else if (hasLedNothing) throw new Error(`bound: the sick broker leads ${led.shard} again`);
   }
 }
 
