@@ -1,28 +1,11 @@
-import { FAILED_KEYS } from '../../../placement/service/failed-keys.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
-import { FIRST_MS_PER_SAVE, type SaveRecord } from './save-record.ts';
+import { reviewDeparture, type Leaving } from './departure-review.ts';
+import type { SaveRecord } from './save-record.ts';
 
 const REVIEW_MS = 50;
-/**
- * A stopping worker gives up its next shard once the store could finish the pending saves within this time,
- * ms.
- */
-const BACKLOG_MS = 2_000;
-/** The saves of a shard that was let go are expected within this time. Later, it no longer delays others. */
-const EXPECTED_MS = 1_000;
-/** The time that the last call leaves beyond the requests and the saves, ms. */
-const SPARE_MS = 1_000;
 /** The nodes count as away if they answer no heartbeat for this long after a turn was announced, ms. */
 const ANSWER_MS = 500;
-
-/** A shard of the stopping worker. */
-interface Leaving {
-  readonly savableKeys: number;
-  readonly isWanted: boolean;
-  readonly isSaving: boolean;
-  readonly pendingSaves: { readonly keys: number; readonly isStuck: boolean } | null;
-}
 
 interface Options {
   readonly clock: Clock;
@@ -121,43 +104,29 @@ export class Departure {
     this.#options.onAloneChange();
   }
 
-  /** Whether the store idles while a shard is slow to end its requests. Each further turn would pay that wait again. */
-  #waitsOnlyForRequests(): boolean {
-    const { clock, shards } = this.#options;
-    const overdue = [...this.#letGoAtMs].flatMap(([id, atMs]) =>
-      clock.now() - atMs >= EXPECTED_MS ? (shards.get(id) ?? []) : [],
-    );
-    return overdue.length > 0 && overdue.every(({ isWanted, isSaving }) => !isWanted && !isSaving);
-  }
-
   /** Lets more shards go if it is time, and returns whether the cluster must hear of that. */
   #review(): boolean {
     const { clock, saves, shards, handOverMs, endMs } = this.#options;
     const nowMs = clock.now();
     const before = this.later.size;
-    const msPerSave = saves.msPerSave ?? FIRST_MS_PER_SAVE;
-    let neededMs = 0;
-    let backlogMs = 0;
-    let troubledKeys = 0;
-    for (const [id, { savableKeys, isSaving, pendingSaves }] of shards) {
-      // The keys of a stuck shard count too, since the store may yet take them.
-      if (pendingSaves?.isStuck === true) neededMs += (savableKeys + pendingSaves.keys) * msPerSave;
-      else neededMs += savableKeys * (saves.msPerSave ?? 0);
-      const isExpected = nowMs - (this.#letGoAtMs.get(id) ?? -Infinity) < EXPECTED_MS;
-      if (isSaving || isExpected) backlogMs += savableKeys * msPerSave;
-      if (isSaving && pendingSaves !== null) troubledKeys += Math.max(0, pendingSaves.keys - savableKeys);
-    }
-    saves.isLastCall = endMs - nowMs <= neededMs + handOverMs + SPARE_MS;
-    // Until a save is measured, the turns are a guess. They end if they only wait for requests.
-    if (saves.msPerSave === null && this.#waitsOnlyForRequests()) this.letAllGo();
-    if (this.#isAlone || troubledKeys >= FAILED_KEYS.many) this.letAllGo();
-    for (const id of this.later) {
-      if (backlogMs >= BACKLOG_MS && !saves.isLastCall) break;
+    const { isLastCall, endsTurns, due } = reviewDeparture({
+      nowMs,
+      endMs,
+      handOverMs,
+      msPerSave: saves.msPerSave,
+      isAlone: this.#isAlone,
+      shards,
+      later: this.later,
+      letGoAtMs: this.#letGoAtMs,
+    });
+    saves.isLastCall = isLastCall;
+    if (endsTurns) this.letAllGo();
+    for (const id of due) {
       this.later.delete(id);
       this.#letGoAtMs.set(id, nowMs);
-      backlogMs += shards.get(id)!.savableKeys * msPerSave;
     }
-    if (this.later.size < before) this.#announcedAtMs = Math.min(this.#announcedAtMs, nowMs);
-    return saves.isLastCall || this.later.size < before;
+    const hasLetGo = this.later.size < before;
+    if (hasLetGo) this.#announcedAtMs = Math.min(this.#announcedAtMs, nowMs);
+    return isLastCall || hasLetGo;
   }
 }
