@@ -6,6 +6,7 @@ import { sleep } from '../../platform/waits.ts';
 import type { BrokerRow, StateView } from '../../state/index.ts';
 import type { Liveness } from '../leases/liveness.ts';
 import type { LayoutGate } from '../passes/runner.ts';
+import type { PlanInput } from '../planner/messages.ts';
 import type { PlanSummary } from '../planner/plan-summary.ts';
 import { isLarge, type Failover } from './failover.ts';
 import type { UnservedShards } from './unserved-shards.ts';
@@ -68,7 +69,7 @@ export class ServeFirst implements LayoutGate {
   /** When the next layout was first postponed, cluster time in ms, or `null` if no layout is waiting. */
   #sinceMs: number | null = null;
   #isPostponed = false;
-  #isServing = false;
+  #isPromoting = false;
 
   constructor(parts: Parts) {
     this.#parts = parts;
@@ -85,11 +86,12 @@ export class ServeFirst implements LayoutGate {
   }
 
   postponesLayout(): boolean {
-    const isRecovering = this.#isRecovering();
-    if (isRecovering) this.#beginServing();
-    const isPostponing = isRecovering && this.#mayWait();
-    this.#isPostponed &&= isPostponing;
-    return isPostponing;
+    return this.#isRecovering() && this.#mayWait();
+  }
+
+  noteInput({ postponesLayout }: PlanInput): void {
+    this.#isPostponed &&= postponesLayout === true;
+    if (this.#isRecovering()) this.#beginPromoting();
   }
 
   notePlan({ isPostponed, pending }: PlanSummary): void {
@@ -97,22 +99,22 @@ export class ServeFirst implements LayoutGate {
     if (pending === null) this.#sinceMs = null;
     if (!this.#isPostponed) return;
     this.#sinceMs ??= this.#parts.nowMs();
-    this.#beginServing();
+    this.#beginPromoting();
   }
 
-  #beginServing(): void {
-    if (!this.#isServing) unawaited(this.#serve());
+  #beginPromoting(): void {
+    if (!this.#isPromoting) unawaited(this.#promote());
   }
 
   /** Promotes without delay while the cluster recovers, and asks for a pass as soon as the layout may wait no longer. */
-  async #serve(): Promise<void> {
+  async #promote(): Promise<void> {
     const { clock, failover, isOver, wakePasses } = this.#parts;
-    this.#isServing = true;
-    while (this.#isServing) {
+    this.#isPromoting = true;
+    while (this.#isPromoting) {
       await failover.tick(new Map());
       await sleep(clock, LOOK_EVERY_MS);
-      this.#isServing = !isOver() && this.#isRecovering();
-      if (this.#isPostponed && !(this.#isServing && this.#mayWait())) wakePasses();
+      this.#isPromoting = !isOver() && this.#isRecovering();
+      if (this.#isPostponed && !(this.#isPromoting && this.#mayWait())) wakePasses();
     }
   }
 

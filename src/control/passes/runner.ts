@@ -1,6 +1,7 @@
 import type { Reports } from '../../../placement/model/index.ts';
 import type { Postponement } from '../../node/index.ts';
 import { unawaited } from '../../platform/unawaited.ts';
+import type { StateView } from '../../state/index.ts';
 import { generateEntries } from '../placement-rows.ts';
 import type { OpenPlan, PlannerHost } from '../planner/host.ts';
 import type { PlanInput } from '../planner/messages.ts';
@@ -18,6 +19,8 @@ export interface LayoutGate {
   readonly postponement: Postponement | null;
   /** Whether the pass that is about to be planned must go without a new layout. */
   postponesLayout(): boolean;
+  /** Called when the planner takes the input of a pass. */
+  noteInput(input: PlanInput): void;
   notePlan(summary: PlanSummary): void;
 }
 
@@ -36,6 +39,15 @@ export interface PassOutcome {
   readonly hasMoved: boolean;
   /** Whether every step was refused although no broker has come or gone, so that the same plan would be refused again. */
   readonly isStuck: boolean;
+}
+
+/** The state that a plan was made from. */
+interface Basis extends Pick<StateView, 'revision' | 'layout'> {
+  readonly premises: Premises;
+}
+
+function basisOf(state: StateView): Basis {
+  return { revision: state.revision, layout: state.layout, premises: new Premises(state) };
 }
 
 /** Does the work of one pass: it gets a plan, writes it, and waits until every step is applied or refused. */
@@ -62,15 +74,19 @@ export class PassRunner {
     const { state, clock } = this.#options;
     const gate = isDryRun ? undefined : this.#options.gate?.();
     const beganAtMs = clock.now();
-    let { revision, layout } = state;
-    let premises: Premises | undefined;
-    const input = (): PlanInput => {
-      ({ revision, layout } = state);
-      premises = new Premises(state);
-      return { ...this.input(), ...(gate?.postponesLayout() === true && { postponesLayout: true }) };
+    let basis: Basis | undefined;
+    // The host calls this once its planner is free, so the state may have changed by then.
+    const takeInput = (): PlanInput => {
+      basis = basisOf(state);
+      const input = { ...this.input(), ...(gate?.postponesLayout() === true && { postponesLayout: true }) };
+      gate?.noteInput(input);
+      return input;
     };
     this.#results.noteRequest();
-    const open = await (isDryRun ? this.#options.host.plan(input) : this.#planBesideInterimPasses(input));
+    const open = await (isDryRun
+      ? this.#options.host.plan(takeInput)
+      : this.#planBesideInterimPasses(takeInput));
+    const { revision, layout, premises } = basis ?? basisOf(state);
     const { summary } = open;
     const nothingWritten = { hasWritten: false, hasMoved: false, isStuck: summary.steps > 0 };
     if (this.#isClosed) return nothingWritten;
@@ -78,10 +94,7 @@ export class PassRunner {
     this.#results.notePlan({ plan: summary, revision, layout: summary.decided?.header ?? layout });
     if (isDryRun || (summary.steps === 0 && summary.decided === null)) return nothingWritten;
     const isNewLayout = summary.decided !== null && summary.decided.header.id !== layout?.id;
-    return this.#write(open, premises ?? new Premises(state), {
-      isNewLayout,
-      planningMs: clock.now() - beganAtMs,
-    });
+    return this.#write(open, premises, { isNewLayout, planningMs: clock.now() - beganAtMs });
   }
 
   /** Tells a pass that is waiting for its plan that the state has changed. */
