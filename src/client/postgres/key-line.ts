@@ -18,6 +18,7 @@ import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import { asTurn, guardOwnTurn } from '../worker/turns.ts';
 import type { Draft } from './draft.ts';
+import type { Written } from './row-writer.ts';
 import type { Content, Row } from './rows.ts';
 import { isRefusal } from './sql-states.ts';
 import type { StoredRow } from './stored-row.ts';
@@ -34,13 +35,8 @@ export interface LineHost {
   readonly waitMs: number;
   /** Loads the key, and keeps it loaded until `work` has ended. */
   use(key: string, work: (stored: StoredRow) => Promise<void>): Promise<void>;
-  /** Stores the content in place of `base`. Returns the new row, or `undefined` if the database has something else by now. */
-  store(
-    key: string,
-    stored: StoredRow,
-    base: Row | null,
-    content: Content | null,
-  ): Promise<Row | null | undefined>;
+  /** Stores the content in place of `base`. */
+  store(key: string, stored: StoredRow, base: Row | null, content: Content | null): Promise<Written>;
   /** Called when every call of the line has its answer. */
   onIdle(key: string): void;
 }
@@ -278,9 +274,9 @@ export class KeyLine {
       return (await stored.reread().catch(() => base))?.version === base?.version;
     // A write that was refused only for the shard's token is repeated without its edits.
     for (let tries = 0; tries < MOST_TRIES; tries++) {
-      const row = await this.#host.store(this.#key, stored, base, tip);
-      if (row !== undefined) {
-        chain.base = row;
+      const written = await this.#host.store(this.#key, stored, base, tip);
+      if (written.kind === 'stored') {
+        chain.base = written.row;
         return true;
       }
       if ((await stored.current())?.version !== base?.version) return false;

@@ -95,7 +95,10 @@ const DAY_MS = 86_400_000;
 const { loadMs, idleMs, maxKeys, clock } = STATE_BY_KEY_RULES;
 
 export const STORE_RULES: Rules<PostgresStoreOptions<unknown>> = {
-  ...{ loadMs, idleMs, maxKeys, clock },
+  loadMs,
+  idleMs,
+  maxKeys,
+  clock,
   ...TABLE_RULES,
   empty: FUNCTION,
   onAlarm: FUNCTION,

@@ -28,8 +28,10 @@ interface WriterOptions {
   readonly assertOwned: (isWaiting: boolean) => void;
 }
 
-/** The new row, or `undefined` if nothing was stored. */
-type Written = Row | null | undefined;
+/** How a write has ended. A stored delete leaves no row. After a conflict, the database has something else than the write's base. */
+export type Written = { readonly kind: 'stored'; readonly row: Row | null } | { readonly kind: 'conflict' };
+
+const CONFLICT: Written = { kind: 'conflict' };
 
 export class RowWriter {
   readonly #options: WriterOptions;
@@ -48,7 +50,7 @@ export class RowWriter {
     // A deleted row has no version. Its absence counts as this delete only if the row was there just before, if no other
     // transaction was deleting it then, and if no other worker can have deleted it.
     const ownsAbsence = content === null && this.#options.isExclusive();
-    if (ownsAbsence && !(await this.#untilFree(key, stored, base))) return undefined;
+    if (ownsAbsence && !(await this.#untilFree(key, stored, base))) return CONFLICT;
     return this.#replace(stored, write, base, ownsAbsence);
   }
 
@@ -75,11 +77,11 @@ export class RowWriter {
     const endMs = clock.now() + waitMs;
     assertOwned(false);
     for (;;) {
-      const row = await this.#send(stored, write, statement, ownsAbsence);
-      if (row !== undefined || last.outcome !== 'skipped') return row;
+      const written = await this.#send(stored, write, statement, ownsAbsence);
+      if (written.kind === 'stored' || last.outcome !== 'skipped') return written;
       const present = await stored.current();
-      if (isOwn(present, write, ownsAbsence)) return writtenBy(write);
-      if (present?.version !== version) return undefined;
+      if (isOwn(present, write, ownsAbsence)) return { kind: 'stored', row: rowOf(write) };
+      if (present?.version !== version) return CONFLICT;
       if (clock.now() >= endMs) throw this.#locked(write.key, `for ${waitMs} ms (waitMs)`);
       await sleep(clock, pauses.next());
       try {
@@ -96,17 +98,18 @@ export class RowWriter {
     statement: () => Promise<boolean>,
     ownsAbsence: boolean,
   ): Promise<Written> {
-    const written = writtenBy(write);
+    const row = rowOf(write);
+    const written: Written = { kind: 'stored', row };
     const isStored = async (): Promise<boolean> => isOwn(await stored.current(), write, ownsAbsence);
     try {
-      if ((await stored.write(async () => ((await statement()) ? written : undefined))) !== undefined)
+      if ((await stored.write(async () => ((await statement()) ? row : undefined))) !== undefined)
         return written;
     } catch (error) {
       // The repetition may have met a database that only reads, as after its failover.
       if (isRefusal(error) && (await isStored())) return written;
       throw error;
     }
-    return (await isStored()) ? written : undefined;
+    return (await isStored()) ? written : CONFLICT;
   }
 
   async #create(write: Write): Promise<boolean> {
@@ -130,7 +133,7 @@ export class RowWriter {
   }
 }
 
-function writtenBy({ content, next }: Write): Row | null {
+function rowOf({ content, next }: Write): Row | null {
   return content && { json: content.json, alarmAtMs: content.alarmAtMs, version: next };
 }
 

@@ -12,7 +12,7 @@ import type { GroupCommit } from './group-commit.ts';
 import { KeyLine, type LineHost, type Task } from './key-line.ts';
 import type { AlarmTry, Edit, PostgresStoreOptions } from './options.ts';
 import type { Reports } from './reports.ts';
-import { RowWriter } from './row-writer.ts';
+import { RowWriter, type Written } from './row-writer.ts';
 import type { Content, PostponedRow, Row, Rows } from './rows.ts';
 import type { StoredRow } from './stored-row.ts';
 import { inSlice } from './time-slices.ts';
@@ -68,7 +68,10 @@ export class ShardDocuments<Document> {
     this.host = keyScopeOf(shard)?.host;
     this.#parts = parts;
     this.#drafts = new Drafts({
-      ...{ resource, clock, reports, options },
+      resource,
+      clock,
+      reports,
+      options,
       onSlow: (key, error) => {
         this.host?.store.count('slow_edits_total');
         this.alarms?.onSlowEdit(key, error);
@@ -76,14 +79,20 @@ export class ShardDocuments<Document> {
       },
     });
     this.#writer = new RowWriter({
-      ...{ rows, clock, resource, waitMs, shard: shard.shard },
+      rows,
+      clock,
+      resource,
+      waitMs,
+      shard: shard.shard,
       isExclusive: () => this.host?.isExclusive?.() ?? true,
       assertOwned: (isWaiting) => {
         if (this.#isLost() || (isWaiting && !this.#mayWait)) throw this.#hasLeft();
       },
     });
     this.#lineHost = {
-      ...{ clock, resource, waitMs },
+      clock,
+      resource,
+      waitMs,
       use: (key, work) => keys.use(key, work),
       store: (key, stored, base, content) => this.#store(key, stored, base, content),
       onIdle: (key) => this.#lines.delete(key),
@@ -138,7 +147,7 @@ export class ShardDocuments<Document> {
       if (row === undefined) return;
       const draft = await this.#drafts.make(key, { json: row.json, alarmAtMs: null }, onAlarm, begin(row));
       // If somebody else has written the row meanwhile, that row says whether an alarm is left.
-      if ((await this.#store(key, stored, row, draft.content)) !== undefined) draft.onStored?.();
+      if ((await this.#store(key, stored, row, draft.content)).kind === 'stored') draft.onStored?.();
     };
     return this.#inLine(key, { work });
   }
@@ -175,18 +184,13 @@ export class ShardDocuments<Document> {
     });
   }
 
-  async #store(
-    key: string,
-    stored: StoredRow,
-    base: Row | null,
-    content: Content | null,
-  ): Promise<Row | null | undefined> {
-    const row = await this.#writer.write(key, stored, base, content);
-    if (row === undefined) return undefined;
+  async #store(key: string, stored: StoredRow, base: Row | null, content: Content | null): Promise<Written> {
+    const written = await this.#writer.write(key, stored, base, content);
+    if (written.kind === 'conflict') return written;
     // The next owner may have loaded the key before this write, so its callers could miss an acknowledged change.
     if (this.#isLost()) throw tooLate();
-    this.alarms?.onStored(key, row?.alarmAtMs ?? null);
-    return row;
+    this.alarms?.onStored(key, written.row?.alarmAtMs ?? null);
+    return written;
   }
 
   /** Whether another worker may own the shard by now. */

@@ -50,7 +50,10 @@ export function postgresStore<Document = Record<string, unknown>>(
     return rows;
   };
   const keyed = stateByKey<StoredRow>({
-    ...{ clock, loadMs, idleMs, maxKeys },
+    clock,
+    loadMs,
+    idleMs,
+    maxKeys,
     async load(key, { resource }) {
       const stored = new StoredRow(cache, () => rowsOf(resource).select(key));
       await stored.reread();
