@@ -6,7 +6,6 @@ import { compare, describe, newlyRequired } from './record.ts';
 import { offeredLists } from './sources.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
-const GUIDE = 'docs/reference/compatibility.md';
 const REQUIRED = 'surface/required.txt';
 
 const { update } = parseArgs({ options: { update: { type: 'boolean', default: false } } }).values;
@@ -23,17 +22,13 @@ for (const list of lists) {
   for (const text of describe(update ? { ...list, added: [] } : list)) console.error(`${list.file}: ${text}`);
 }
 
-const guide = readFileSync(join(ROOT, GUIDE), 'utf8');
-const unannounced = lists
-  .filter(({ file }) => file === REQUIRED)
-  .flatMap(newlyRequired)
-  .filter((field) => !guide.includes(`\`${field}\``));
+const required = lists.filter(({ file }) => file === REQUIRED).flatMap(newlyRequired);
 
 if (lists.some(({ left }) => left.length > 0)) {
   fail('Programs rely on what was removed: offer it again, as deprecated. The record is unchanged.');
-} else if (unannounced.length > 0) {
+} else if (required.length > 0) {
   fail(
-    `Programs that build such objects lack ${unannounced.join(', ')}: make each optional, or list it in ${GUIDE}. The record is unchanged.`,
+    `Programs that build such objects lack ${required.join(', ')}: make each optional, or put it into a new type that extends the old one. The record is unchanged.`,
   );
 } else if (update) {
   for (const { file, offered } of lists) writeFileSync(join(ROOT, file), `${offered.join('\n')}\n`);
