@@ -291,9 +291,10 @@ describeBothWays('a run that is interrupted', () => {
   });
 });
 
-describeBothWays('a run that stalls', (itWithTools) => {
+describeBothWays('a run that stalls', (itWithTools, way) => {
   it.each<[string, (kafka: FakeKafka) => void]>([
-    ['broker 2 is down (a-0, ', (kafka) => kafka.stop(2)],
+    // A direct run has seen the partitions of `b` arrive, and no longer names them.
+    [`broker 2 is down (${way === 'tools' ? 'a-0, b-0, a-1, b-1' : 'a-0, a-1'})`, (kafka) => kafka.stop(2)],
     [
       'a log directory of broker 2 has failed (a-0, a-1)',
       (kafka) => (kafka.brokers.get(2)!.hasFailedDisk = true),

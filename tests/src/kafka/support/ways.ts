@@ -13,12 +13,12 @@ import { ToolCall, type Call } from './fake-tools.ts';
 export const current: { way: Way } = { way: 'tools' };
 
 /** Like `describe`, once for each way. The body gets an `it` for tests that are about Kafka's tools. */
-export function describeBothWays(name: string, body: (itWithTools: typeof it) => void): void {
+export function describeBothWays(name: string, body: (itWithTools: typeof it, way: Way) => void): void {
   const never = Object.assign(() => {}, { each: () => () => {} }) as unknown as typeof it;
   describe.each(WAYS)(`${name} (%s)`, (way) => {
     beforeEach(() => void (current.way = way));
     afterEach(() => void (current.way = 'tools'));
-    body(way === 'tools' ? it : never);
+    body(way === 'tools' ? it : never, way);
   });
 }
 
