@@ -11,7 +11,7 @@
  *
  * The move of a follower has two steps: `join`, and `seat` once the new copy is in sync. A move that cannot
  * finish is abandoned (`abandon.ts`). `queue.ts` orders the moves, and `start.ts` starts as many as the slots
- * allow.
+ * allow. `docs/images/move.svg` draws the steps.
  */
 import {
   splitShard,
