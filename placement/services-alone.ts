@@ -198,7 +198,14 @@ export function joinWithCurrent(
   const { leaderMoves, copies } = queue.left;
   const expiresAtMs = Math.min(current.expiresAtMs ?? Infinity, own.header.expiresAtMs ?? Infinity);
   const header: LayoutHeader = {
-    ...{ id, revision, madeAtMs, because, objective, leaderMoves, copies, discarded: false },
+    id,
+    revision,
+    madeAtMs,
+    because,
+    objective,
+    leaderMoves,
+    copies,
+    discarded: false,
     expiresAtMs: expiresAtMs === Infinity ? null : expiresAtMs,
     approved: own.header.approved || (current.approved && hasOptionalLeft),
     minimumLeaderMoves:

@@ -26,7 +26,7 @@ export type Facts = Omit<PlacementSnapshot, 'nowMs' | 'brokers' | 'resources' | 
  */
 const MOST_UPDATES = 2_000;
 
-/** The key in `ofStopping` under which all durable shards are grouped. It sorts before every broker's id. */
+/** `ofStopping` groups ephemeral shards by their leader. All durable shards share this key, which sorts first. */
 export const ANY_OWNER = '';
 
 type Rows = Map<string, Assignment>;

@@ -1,8 +1,15 @@
 // Chooses the copies as if any copy could lead, and then looks for balanced leaders among those copies. If
 // such leaders exist, no equally balanced layout makes fewer copies.
-// Example: four shards are on brokers 4+3, 4+2, 3+1 and 2+1, with the leader first. One hand-over from 4 to 1
-// would balance the leaders, but needs two new copies. The copies are balanced as they are, and allow two
-// hand-overs instead: from 4 to 3, and from 3 to 1.
+//
+// In this example, broker 4 leads two shards and broker 1 leads none. Each cell lists a shard's brokers, the leader first.
+//
+//   shard        before   leaders first   copies first
+//   a            4, 3     1, 3            3, 4
+//   b            4, 2     4, 2            4, 2
+//   c            3, 1     3, 4            1, 3
+//   d            2, 1     2, 1            2, 1
+//   hand-overs            1               2
+//   new copies            2               0
 import { objectiveList } from '../../model/index.ts';
 import type { Sets } from '../input/sets.ts';
 import type { Attempts, Beginning } from './attempts.ts';

@@ -241,7 +241,7 @@ class CopyCosts implements ShardCosts {
   #copy = 0;
   #arriving = NONE;
   #preferred = NONE;
-  /** The reward for a copy on the shard's loose leader, in units of `Minor.preference`. */
+  /** How much cheaper a copy is on the broker that should lead the shard, in units of `Minor.preference`. */
   readonly #bonus: number;
 
   constructor(cluster: LayoutInput, targets: Targets, terms: CostTerms) {

@@ -125,7 +125,12 @@ export class LedShard {
       budget.appends,
     );
     this.#followers = new Followers({
-      ...{ log, clock, reads, copyRate, budget, onFailure },
+      log,
+      clock,
+      reads,
+      copyRate,
+      budget,
+      onFailure,
       currentRow: () => this.#row,
       acknowledged: () => this.#acknowledged,
       waitsFor: (copy) =>

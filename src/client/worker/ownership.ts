@@ -54,7 +54,7 @@ interface OwnershipEvents {
 }
 
 /**
- * The phases of an ownership, in order.
+ * The phases of an ownership, in order. `docs/images/ownership.svg` draws them.
  *
  * - `activating`: `onActivate` runs, and requests wait for it.
  * - `active`: `onShard` and requests run.
@@ -156,7 +156,11 @@ export class Ownership<Name extends string, State> implements RequestScope {
   get keyScope(): KeyScope {
     const { keyLoads: loads, saves, handOverMs, saveMs, shards } = this.#host;
     return (this.#keyScope ??= new KeyScope({
-      ...{ place: this.#host, shards, loads, saves, releaseMs: handOverMs + saveMs },
+      place: this.#host,
+      shards,
+      loads,
+      saves,
+      releaseMs: handOverMs + saveMs,
       handOverMs,
       store: this.#host.monitor.store,
       saveSignal: this.#saving.signal,

@@ -177,7 +177,7 @@ export class WorkerShards<Name extends string, State> {
     return this.#saves.hasSaved;
   }
 
-  /** Whether a closing worker should go on serving, because its shards wait for the saves of others. */
+  /** Whether a stopping worker still serves shards that are waiting for their turn to save. */
   get isDeparting(): boolean {
     return this.#departure?.isUnderWay === true;
   }
@@ -276,7 +276,11 @@ export class WorkerShards<Name extends string, State> {
     this.#isClosing = this.#preparations === null;
     if (handlers.onDeactivate === undefined) return;
     this.#departure = new Departure({
-      ...{ clock, handOverMs, endMs, saves: this.#saves, shards: this.#runners },
+      clock,
+      handOverMs,
+      endMs,
+      saves: this.#saves,
+      shards: this.#runners,
       takesTurns: mayTakeTurns && this.#preparations === null,
       isConnected: () => client.isReady,
       onAloneChange: () => this.update(this.#permission, 'all'),

@@ -436,7 +436,9 @@ function readUnsaved(f: Fields): Pick<HeartbeatParams, 'unsaved'> {
   const key = readError(unsaved, 'key');
   return {
     unsaved: {
-      ...{ saving: idsIn('saving'), stuck: idsIn('stuck'), stuckKeys: integer(unsaved, 'stuckKeys') },
+      saving: idsIn('saving'),
+      stuck: idsIn('stuck'),
+      stuckKeys: integer(unsaved, 'stuckKeys'),
       ...(error && { error }),
       ...(key && { key }),
       ...(optional(unsaved, 'isUnproven', boolean) === true && { isUnproven: true }),

@@ -55,7 +55,7 @@ export async function notePreview(
   for (const line of lines) environment.note(`${line}\n`);
 }
 
-/** Whether a long layout is being computed or postponed. A preview would take as long, and the order would wait for it. */
+/** Whether a long layout is being computed or postponed. A preview would then delay the operator's command. */
 async function isPlanning(client: Session['client']): Promise<boolean> {
   const status = await client.call('cluster.status').catch(unlessDenied);
   return (status?.placement.planningForMs ?? status?.placement.postponed) !== undefined;
