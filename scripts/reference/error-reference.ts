@@ -31,8 +31,8 @@ const TEXTS: Record<ErrorCode, readonly [meaning: string, remedy: string]> = {
     'Read it again, or make a new plan.',
   ],
   limit_exceeded: [
-    'A request or a file is larger than a [limit](limits.md) allows.',
-    'Make it smaller, or split it.',
+    'A request or a file is larger than a [limit](limits.md) allows, or the cluster has reached one.',
+    'Make the request smaller, or split it. If the cluster is full, delete what you no longer need.',
   ],
   unauthenticated: [
     'The call has no valid token or certificate.',
@@ -76,12 +76,12 @@ const TEXTS: Record<ErrorCode, readonly [meaning: string, remedy: string]> = {
     'Check that no two processes use the same id.',
   ],
   broker_connected: [
-    'Another process is connected with this id.',
-    'Give each broker and worker an id of its own. After a crash, the error ends once the old connection is gone.',
+    'A process is connected with this id.',
+    'Give each broker and worker an id of its own. After a crash, the error ends once the old connection is gone. To remove a broker, stop it first.',
   ],
   wrong_cluster: [
-    'The address belongs to another cluster than the expected one.',
-    'Check the endpoints and the cluster id, or the bootstrap server of a Kafka run.',
+    'The address belongs to another cluster than the expected one, or the cluster was restored or has gone back in time.',
+    'Check the endpoints and the cluster id, or the bootstrap server of a Kafka run. After a restore, a watch must read the state again. If a broker is refused, keep its directory, and see [Rarer recoveries](../guides/recovery.md).',
   ],
   protocol_error: [
     'The other side has sent something that the protocol does not allow.',
@@ -96,8 +96,8 @@ const TEXTS: Record<ErrorCode, readonly [meaning: string, remedy: string]> = {
     'To bring it back, start it with an empty directory, and run `evenkeel member add`.',
   ],
   evicted: [
-    'An operator has evicted this broker.',
-    'Do not restart it as it is. [Manage brokers](../guides/brokers.md) describes what follows an eviction.',
+    'An operator has [evicted](../guides/brokers.md#evict-a-broker) this broker, or the cluster has because the broker did not respond.',
+    'Remove the cause, and run `evenkeel broker readmit ID`. An automatic eviction ends by itself after ten minutes.',
   ],
   too_few_in_sync: [
     'Too few copies of the shard are in sync.',
@@ -105,7 +105,7 @@ const TEXTS: Record<ErrorCode, readonly [meaning: string, remedy: string]> = {
   ],
   upgrade_required: [
     'A process is of too old a release for this call, or the cluster version is on hold.',
-    '[Upgrade](../guides/upgrade.md) the processes that the message names.',
+    '[Upgrade](../guides/upgrade.md) the processes that the message names. `evenkeel cluster version` shows what keeps the version down, and `cluster version release` ends a hold.',
   ],
   directory_in_use: [
     "Another process uses this data directory, or this Kafka plan's directory.",
@@ -122,7 +122,7 @@ const TEXTS: Record<ErrorCode, readonly [meaning: string, remedy: string]> = {
   newer_format: ['A newer release has written this directory or file.', 'Use that release or a later one.'],
   corrupt: [
     'Stored data or a backup is damaged.',
-    'Keep the files. [Replace the node](../guides/deploy.md#change-the-nodes), or use another backup.',
+    'Keep the files. [Replace a node](../guides/deploy.md#change-the-nodes), start a broker on an empty directory, or use another backup. If the broker had the only copy in sync of a shard, [adopt another](../guides/brokers.md#a-broker-died).',
   ],
   disk_failed: [
     'The files of a node or broker can no longer be written, or are gone.',
