@@ -8,7 +8,7 @@ import { MINI_SEARCH } from './search.mjs';
 
 const FIRST_HITS = {
   backup: /guides\/backup/,
-  throttle: /guides\//,
+  throttle: /guides\/(kafka-runs|rebalancing)/,
   TLS: /guides\/secure/,
   'add a node': /guides\/deploy/,
   no_leader: /reference\/errors.*#no_leader$/,
