@@ -8,7 +8,7 @@ import { EvenkeelError } from '../../errors.ts';
 import { Backoff } from '../../platform/backoff.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { sleep } from '../../platform/waits.ts';
-import type { Content, Replaced, Row, Rows, Write } from './rows.ts';
+import type { Content, Replaced, Row, Rows, Stored, Write } from './rows.ts';
 import { isRefusal } from './sql-states.ts';
 import type { StoredRow } from './stored-row.ts';
 
@@ -72,8 +72,10 @@ export class RowWriter {
     const { rows, clock, waitMs, assertOwned } = this.#options;
     const pauses = new Backoff(LOCKED_PAUSE);
     const last: { outcome?: Replaced } = {};
-    const statement = async (): Promise<boolean> =>
-      (last.outcome = await rows.replace(write, version)) === 'stored';
+    const statement = async (): Promise<Stored | null> => {
+      last.outcome = await rows.replace(write, version);
+      return typeof last.outcome === 'string' ? null : last.outcome;
+    };
     const endMs = clock.now() + waitMs;
     assertOwned(false);
     for (;;) {
@@ -95,15 +97,17 @@ export class RowWriter {
   async #send(
     stored: StoredRow,
     write: Write,
-    statement: () => Promise<boolean>,
+    statement: () => Promise<Stored | null>,
     ownsAbsence: boolean,
   ): Promise<Written> {
-    const row = rowOf(write);
-    const written: Written = { kind: 'stored', row };
+    const written: Written = { kind: 'stored', row: rowOf(write) };
     const isStored = async (): Promise<boolean> => isOwn(await stored.current(), write, ownsAbsence);
     try {
-      if ((await stored.write(async () => ((await statement()) ? row : undefined))) !== undefined)
-        return written;
+      const row = await stored.write(async () => {
+        const answer = await statement();
+        return answer === null ? undefined : rowOf(write, answer.version);
+      });
+      if (row !== undefined) return { kind: 'stored', row };
     } catch (error) {
       // The repetition may have met a database that only reads, as after its failover.
       if (isRefusal(error) && (await isStored())) return written;
@@ -112,17 +116,17 @@ export class RowWriter {
     return (await isStored()) ? written : CONFLICT;
   }
 
-  async #create(write: Write): Promise<boolean> {
+  async #create(write: Write): Promise<Stored | null> {
     const { rows, shard, assertOwned } = this.#options;
     const claim = (this.#token ??= rows.claim(shard));
-    let isStored = false;
+    let answer: Stored | null = null;
     try {
       const token = await claim;
       assertOwned(false);
-      return (isStored = await rows.create(write, { shard, token }));
+      return (answer = await rows.create(write, { shard, token }));
     } finally {
       // The token may have been replaced, or this write may still be on its way. A new token settles both.
-      if (!isStored && this.#token === claim) this.#token = null;
+      if (answer === null && this.#token === claim) this.#token = null;
     }
   }
 
@@ -133,8 +137,8 @@ export class RowWriter {
   }
 }
 
-function rowOf({ content, next }: Write): Row | null {
-  return content && { json: content.json, alarmAtMs: content.alarmAtMs, version: next };
+function rowOf({ content, next }: Write, version = next): Row | null {
+  return content && { json: content.json, alarmAtMs: content.alarmAtMs, version };
 }
 
 function isOwn(row: Row | null, { next }: Write, ownsAbsence: boolean): boolean {

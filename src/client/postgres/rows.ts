@@ -58,8 +58,13 @@ interface Update extends RowText {
   readonly next: string;
 }
 
+/** The answer to a stored write. Its version is the write's `next`, unless a trigger of the program has set another. */
+export interface Stored {
+  readonly version: string;
+}
+
 /** What a write to an existing row has done. `skipped` means that the row is locked, or has another version. */
-export type Replaced = 'stored' | 'outdated' | 'skipped';
+export type Replaced = Stored | 'outdated' | 'skipped';
 
 interface RowsOptions {
   readonly clock: Clock;
@@ -110,8 +115,8 @@ export class Rows {
   }
 
   /** Whether the row has this version, and no transaction has locked it. */
-  isFree(key: string, version: string): Promise<boolean> {
-    return this.#hasRow(this.#sql.findFree, [key, version]);
+  async isFree(key: string, version: string): Promise<boolean> {
+    return (await this.#query(this.#sql.findFree, [key, version])).length > 0;
   }
 
   /** Gives a shard a new token, so that no write with an earlier one takes effect any more. */
@@ -120,11 +125,11 @@ export class Rows {
     return row!.token;
   }
 
-  /** Writes a row that is missing. Returns `false` if it exists, or if the shard has another token by now. */
-  create({ key, content, next }: Write, fence: { shard: number; token: string }): Promise<boolean> {
+  /** Writes a row that is missing. Returns `null` if it exists, or if the shard has another token by now. */
+  create({ key, content, next }: Write, fence: { shard: number; token: string }): Promise<Stored | null> {
     const values = [key, fence.shard, fence.token];
-    if (content === null) return this.#hasRow(this.#sql.stayMissing, values);
-    return this.#hasRow(this.#sql.insert, [...values, content.json, timeText(content.alarmAtMs), next]);
+    if (content === null) return this.#write(this.#sql.stayMissing, values);
+    return this.#write(this.#sql.insert, [...values, content.json, timeText(content.alarmAtMs), next]);
   }
 
   /** Returns the next alarms that are due by both the database's clock and this worker's, the earliest first. */
@@ -175,22 +180,22 @@ export class Rows {
   async #alone(name: 'update' | 'delete', values: unknown[]): Promise<Replaced> {
     const { lockWaits } = this.#options;
     if (lockWaits.count >= MOST_LOCK_WAITS)
-      return (await this.#hasRow(this.#sql[`${name}Unlocked`], values)) ? 'stored' : 'skipped';
+      return (await this.#write(this.#sql[`${name}Unlocked`], values)) ?? 'skipped';
     lockWaits.count++;
     try {
-      return (await this.#hasRow(this.#sql[name], values)) ? 'stored' : 'outdated';
+      return (await this.#write(this.#sql[name], values)) ?? 'outdated';
     } finally {
       lockWaits.count--;
     }
   }
 
-  /** Returns `stored` at the position of each stored update. A row that is locked, outdated or part of a refused statement has nothing. */
-  async #updateMany(updates: readonly Update[]): Promise<'stored'[]> {
+  /** Returns an answer at the position of each stored update. A row that is locked, outdated or part of a refused statement has nothing. */
+  async #updateMany(updates: readonly Update[]): Promise<Stored[]> {
     const sent = JSON.stringify(updates.map((update, place) => ({ place, ...update })));
-    const stored: 'stored'[] = [];
+    const stored: Stored[] = [];
     try {
-      for (const row of await this.#query<Placed<object>>(this.#sql.updateMany, [sent]))
-        stored[Number(row.place)] = 'stored';
+      for (const row of await this.#query<Placed<Stored>>(this.#sql.updateMany, [sent]))
+        stored[Number(row.place)] = row;
     } catch (error) {
       // After any other error the database may be gone, and a statement for each key would only make its callers wait longer.
       if (!isRefusal(error) && !isCollision(error)) throw error;
@@ -198,8 +203,8 @@ export class Rows {
     return stored;
   }
 
-  async #hasRow(sql: string, values: unknown[]): Promise<boolean> {
-    return (await this.#query(sql, values)).length > 0;
+  async #write(sql: string, values: unknown[]): Promise<Stored | null> {
+    return (await this.#query<Stored>(sql, values))[0] ?? null;
   }
 
   async #query<Columns>(sql: string, values: unknown[]): Promise<readonly Columns[]> {

@@ -271,6 +271,19 @@ describe('a table with a rule of the program', () => {
     expect([await countStatements(carts), carts.warnings]).toEqual([10, ['table_rules']]);
   });
 
+  it.for([undefined, true])(
+    'runs each edit once if a trigger sets the version (groupCommit: %s)',
+    async (groupCommit, context) => {
+      const sql = `CREATE FUNCTION renew() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+      NEW.version = gen_random_uuid(); RETURN NEW; END $$;
+      CREATE TRIGGER renew BEFORE INSERT OR UPDATE ON evenkeel_documents FOR EACH ROW EXECUTE FUNCTION renew()`;
+      const carts = await startWith(context, sql, { groupCommit });
+      let edits = 0;
+      for (const _ of range(3)) await Promise.all(range(20).map((n) => carts.change(`k${n}`, () => edits++)));
+      expect(edits).toBe(60);
+    },
+  );
+
   it.for([
     { sql: CHECK, groupCommit: true },
     { sql: `CREATE INDEX ON evenkeel_documents ((data->>'mail'))`, groupCommit: undefined },

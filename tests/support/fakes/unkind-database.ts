@@ -76,7 +76,7 @@ export class UnkindDatabase {
       case 'updateMany':
         return JSON.parse(key).flatMap(({ key: each, version, next, json, place }) =>
           this.rows.get(each)?.version === version && !this.locked.has(each)
-            ? this.#set(each, { json, alarm: null, version: next }).map(() => ({ place }))
+            ? this.#set(each, { json, alarm: null, version: next }).map((answer) => ({ place, ...answer }))
             : [],
         );
       case 'findFree':
@@ -105,6 +105,6 @@ export class UnkindDatabase {
     if (row === undefined) this.rows.delete(key);
     else this.rows.set(key, row);
     this.onWrite(key, row);
-    return [{}];
+    return [{ version: row?.version }];
   }
 }
