@@ -153,19 +153,44 @@ it('a sound broker is not marked on the word of the only other one', () =>
     expect((await failing(site)).find(({ name }) => name === 'links').detail).toContain('b1 cannot reach b2');
   }));
 
-it('new shards are placed although no broker reaches any other', () =>
-  play(THREE, async (site) => {
-    site.cut(['b1', 'b2', 'b3'], ['b1', 'b2', 'b3']);
-    for (const id of site.ids) {
-      site.kill(id);
-      await site.join(id);
-    }
-    await site.world.pause(15_000);
-    await site.admin.call('resource.create', { name: 's', shards: 6, replicationFactor: 1 });
-    await site.world.pause(15_000);
-    expect(unreachable(site)).toHaveLength(3);
-    expect(site.ids.map((id) => ledBy(site, id).length)).toEqual([2, 2, 2]);
-  }));
+describe('a cluster in which no broker reaches any other', () => {
+  const playApart = (scene: (site: CutSite) => Promise<void>) =>
+    play(THREE, async (site) => {
+      site.cut(['b1', 'b2', 'b3'], ['b1', 'b2', 'b3']);
+      for (const id of site.ids) {
+        site.kill(id);
+        await site.join(id, { zone: `zone-${id}` });
+      }
+      await site.world.pause(15_000);
+      expect(unreachable(site)).toHaveLength(3);
+      await scene(site);
+    });
+
+  it.each([
+    [{}, [2, 2, 2]],
+    [{ leaderZones: ['zone-b2'] }, [0, 6, 0]],
+  ])('places new shards as usual: %j', (settings, leaders) =>
+    playApart(async (site) => {
+      await site.admin.call('resource.create', { name: 's', shards: 6, replicationFactor: 1, ...settings });
+      await site.world.pause(15_000);
+      expect(site.ids.map((id) => ledBy(site, id).length)).toEqual(leaders);
+    }),
+  );
+
+  it('is healthy, with a note, until a stream has several copies', () =>
+    playApart(async (site) => {
+      await site.produce({ replicationFactor: 1 });
+      const { checks } = await site.admin.call('cluster.health');
+      expect(await failing(site)).toEqual([]);
+      expect(checks.find(({ name }) => name === 'links')!.detail).toMatch(/^Note: b1 cannot be reached/);
+
+      await site.admin.call('resource.create', { name: 'copied', shards: 3, replicationFactor: 3 });
+      await site.world.pause(15_000);
+      expect(await failing(site)).toContainEqual(
+        expect.objectContaining({ name: 'links', severity: 'outage' }),
+      );
+    }));
+});
 
 it('a broker that cannot dial takes no leadership from the others, and both ends are named', () =>
   play(THREE, async (site) => {

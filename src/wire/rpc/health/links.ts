@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { splitShard } from '../../../../placement/model/index.ts';
+import { areAllUnreachable, splitShard } from '../../../../placement/model/index.ts';
 import type { BrokenLink } from '../../../node/index.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { inSlices } from '../../../platform/slices.ts';
@@ -20,10 +20,7 @@ export const brokenLinkSchema = z.object({
   forMs: z.number().describe('for how long every attempt has failed'),
 });
 
-/**
- * Returns the check of the links between brokers. It is listed only while one fails. In a cluster without a durable
- * resource, nothing needs those links yet, so the check passes.
- */
+/** Returns the check of the links between brokers. It is listed only while one fails, and is a note if the cluster does without those links. */
 export async function linkChecks(
   state: StateView,
   clock: Clock,
@@ -34,25 +31,34 @@ export async function linkChecks(
   const unreachable = [
     ...new Map(links.filter(({ to }) => isUnreachable(to)).map((link) => [link.to, link])).values(),
   ];
+  const lines = firstLines(linkLines(links, state.brokers), MAX_LINES);
+  const facts = [
+    ...unreachable.map((link) => fact('broker_unreachable', { ...link, broker: link.to })),
+    ...links.filter(({ to }) => !isUnreachable(to)).map((link) => fact('link_broken', link)),
+  ];
+  if (!needsLinks(state)) {
+    const detail = `Note: ${lines.join('; ')}. No durable shard has a follower, so nothing needs these links until one is to move`;
+    return [{ name: 'links', ok: true, detail, facts }];
+  }
   const { count, first } = await countCutOff(state, clock, links);
   const harm = `${counted(count, 'shard has', 'shards have')} a leader that other brokers cannot reach, and perhaps no client either, such as ${first?.shard} on ${first?.leader}`;
   const advice = adviceFor(links.filter(({ to }) => isUnreachable(to)));
   return [
     {
       name: 'links',
-      ok: ![...state.resources.values()].some(({ durable }) => durable),
-      detail: [
-        ...firstLines(linkLines(links, state.brokers), MAX_LINES),
-        ...(count > 0 ? [harm] : []),
-        advice,
-      ].join('; '),
+      ok: false,
+      detail: [...lines, ...(count > 0 ? [harm] : []), advice].join('; '),
       ...(count > 0 && { severity: 'outage', shards: count }),
-      facts: [
-        ...unreachable.map((link) => fact('broker_unreachable', { ...link, broker: link.to })),
-        ...links.filter(({ to }) => !isUnreachable(to)).map((link) => fact('link_broken', link)),
-      ],
+      facts,
     },
   ];
+}
+
+/** Single copies work without links. If only some brokers are unreachable, those are likely to be at fault all the same. */
+function needsLinks({ resources, brokers }: StateView): boolean {
+  const durable = [...resources.values()].filter((each) => each.durable);
+  if (durable.some(({ replicationFactor }) => replicationFactor > 1)) return true;
+  return durable.length > 0 && !areAllUnreachable(brokers.values());
 }
 
 /** Says what to do, given the failing links to unreachable brokers. A single broker that has tried may be at fault itself. */
