@@ -8,7 +8,7 @@ import { EvenkeelError } from '../../errors.ts';
 import { Backoff } from '../../platform/backoff.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { sleep } from '../../platform/waits.ts';
-import type { Content, Replaced, Row, Rows, Stored, Write } from './rows.ts';
+import type { Content, Replaced, Row, Rows, Write, WriteAnswer } from './rows.ts';
 import { isRefusal } from './sql-states.ts';
 import type { StoredRow } from './stored-row.ts';
 
@@ -72,7 +72,7 @@ export class RowWriter {
     const { rows, clock, waitMs, assertOwned } = this.#options;
     const pauses = new Backoff(LOCKED_PAUSE);
     const last: { outcome?: Replaced } = {};
-    const statement = async (): Promise<Stored | null> => {
+    const statement = async (): Promise<WriteAnswer | null> => {
       last.outcome = await rows.replace(write, version);
       return typeof last.outcome === 'string' ? null : last.outcome;
     };
@@ -82,7 +82,7 @@ export class RowWriter {
       const written = await this.#send(stored, write, statement, ownsAbsence);
       if (written.kind === 'stored' || last.outcome !== 'skipped') return written;
       const present = await stored.current();
-      if (isOwn(present, write, ownsAbsence)) return { kind: 'stored', row: rowOf(write) };
+      if (isOwn(present, write, ownsAbsence)) return { kind: 'stored', row: writtenBy(write) };
       if (present?.version !== version) return CONFLICT;
       if (clock.now() >= endMs) throw this.#locked(write.key, `for ${waitMs} ms (waitMs)`);
       await sleep(clock, pauses.next());
@@ -97,15 +97,15 @@ export class RowWriter {
   async #send(
     stored: StoredRow,
     write: Write,
-    statement: () => Promise<Stored | null>,
+    statement: () => Promise<WriteAnswer | null>,
     ownsAbsence: boolean,
   ): Promise<Written> {
-    const written: Written = { kind: 'stored', row: rowOf(write) };
+    const written: Written = { kind: 'stored', row: writtenBy(write) };
     const isStored = async (): Promise<boolean> => isOwn(await stored.current(), write, ownsAbsence);
     try {
       const row = await stored.write(async () => {
         const answer = await statement();
-        return answer === null ? undefined : rowOf(write, answer.version);
+        return answer === null ? undefined : writtenBy(write, answer.version);
       });
       if (row !== undefined) return { kind: 'stored', row };
     } catch (error) {
@@ -116,10 +116,10 @@ export class RowWriter {
     return (await isStored()) ? written : CONFLICT;
   }
 
-  async #create(write: Write): Promise<Stored | null> {
+  async #create(write: Write): Promise<WriteAnswer | null> {
     const { rows, shard, assertOwned } = this.#options;
     const claim = (this.#token ??= rows.claim(shard));
-    let answer: Stored | null = null;
+    let answer: WriteAnswer | null = null;
     try {
       const token = await claim;
       assertOwned(false);
@@ -137,7 +137,7 @@ export class RowWriter {
   }
 }
 
-function rowOf({ content, next }: Write, version = next): Row | null {
+function writtenBy({ content, next }: Write, version = next): Row | null {
   return content && { json: content.json, alarmAtMs: content.alarmAtMs, version };
 }
 

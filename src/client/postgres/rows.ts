@@ -59,12 +59,12 @@ interface Update extends RowText {
 }
 
 /** The answer to a stored write. Its version is the write's `next`, unless a trigger of the program has set another. */
-export interface Stored {
+export interface WriteAnswer {
   readonly version: string;
 }
 
 /** What a write to an existing row has done. `skipped` means that the row is locked, or has another version. */
-export type Replaced = Stored | 'outdated' | 'skipped';
+export type Replaced = WriteAnswer | 'outdated' | 'skipped';
 
 interface RowsOptions {
   readonly clock: Clock;
@@ -126,7 +126,10 @@ export class Rows {
   }
 
   /** Writes a row that is missing. Returns `null` if it exists, or if the shard has another token by now. */
-  create({ key, content, next }: Write, fence: { shard: number; token: string }): Promise<Stored | null> {
+  create(
+    { key, content, next }: Write,
+    fence: { shard: number; token: string },
+  ): Promise<WriteAnswer | null> {
     const values = [key, fence.shard, fence.token];
     if (content === null) return this.#write(this.#sql.stayMissing, values);
     return this.#write(this.#sql.insert, [...values, content.json, timeText(content.alarmAtMs), next]);
@@ -190,11 +193,11 @@ export class Rows {
   }
 
   /** Returns an answer at the position of each stored update. A row that is locked, outdated or part of a refused statement has nothing. */
-  async #updateMany(updates: readonly Update[]): Promise<Stored[]> {
+  async #updateMany(updates: readonly Update[]): Promise<WriteAnswer[]> {
     const sent = JSON.stringify(updates.map((update, place) => ({ place, ...update })));
-    const stored: Stored[] = [];
+    const stored: WriteAnswer[] = [];
     try {
-      for (const row of await this.#query<Placed<Stored>>(this.#sql.updateMany, [sent]))
+      for (const row of await this.#query<Placed<WriteAnswer>>(this.#sql.updateMany, [sent]))
         stored[Number(row.place)] = row;
     } catch (error) {
       // After any other error the database may be gone, and a statement for each key would only make its callers wait longer.
@@ -203,8 +206,8 @@ export class Rows {
     return stored;
   }
 
-  async #write(sql: string, values: unknown[]): Promise<Stored | null> {
-    return (await this.#query<Stored>(sql, values))[0] ?? null;
+  async #write(sql: string, values: unknown[]): Promise<WriteAnswer | null> {
+    return (await this.#query<WriteAnswer>(sql, values))[0] ?? null;
   }
 
   async #query<Columns>(sql: string, values: unknown[]): Promise<readonly Columns[]> {
