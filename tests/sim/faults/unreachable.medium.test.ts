@@ -182,7 +182,9 @@ describe('a cluster in which no broker reaches any other', () => {
       await site.produce({ replicationFactor: 1 });
       const { checks } = await site.admin.call('cluster.health');
       expect(await failing(site)).toEqual([]);
-      expect(checks.find(({ name }) => name === 'links')!.detail).toMatch(/^Note: b1 cannot be reached/);
+      expect(checks.find(({ name }) => name === 'links')!.detail).toMatch(
+        /^Note: b1 cannot be reached.* If clients cannot connect either, correct the --advertise/,
+      );
 
       await site.admin.call('resource.create', { name: 'copied', shards: 3, replicationFactor: 3 });
       await site.world.pause(15_000);

@@ -37,7 +37,7 @@ export async function linkChecks(
     ...links.filter(({ to }) => !isUnreachable(to)).map((link) => fact('link_broken', link)),
   ];
   if (!needsLinks(state)) {
-    const detail = `Note: ${lines.join('; ')}. No durable shard has a follower, so nothing needs these links until one is to move`;
+    const detail = `Note: ${lines.join('; ')}. No durable shard has a follower, so nothing needs these links until one is to move. If clients cannot connect either, correct the --advertise or the firewall`;
     return [{ name: 'links', ok: true, detail, facts }];
   }
   const { count, first } = await countCutOff(state, clock, links);
