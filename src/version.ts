@@ -1,7 +1,7 @@
 import { FIRST_CLUSTER_VERSION, NEWEST_CLUSTER_VERSION } from '../placement/model/features.ts';
 
 /** The package's version. A test compares it with package.json. */
-export const VERSION = '0.10.0';
+export const VERSION = '0.11.0';
 
 /** The cluster versions that a member can work at, both included. */
 export interface VersionRange {

@@ -24,6 +24,7 @@ export const COMMITS = {
   '0.7.0': '43655707',
   '0.8.0': '89ca608b',
   '0.9.0': '0b2e9721',
+  '0.10.0': '85f9a500',
 } as const;
 export type Release = keyof typeof COMMITS;
 /** The folder `unreleased` exists only while the sources write a format that no release has. */
