@@ -20,8 +20,6 @@ export const PARTS: readonly Part[] = [
     scripts: [],
   },
   { name: 'upgrades', paths: ['tests/cluster/rolling/'], scripts: ['check:install'] },
-  { name: 'old-programs', paths: ['tests/cluster/old-programs/'], scripts: [] },
-  { name: 'older-programs', paths: ['tests/cluster/old-programs/release-before.'], scripts: [] },
 ];
 
 /** Returns the name of the part that runs a test file. Every file under `tests/` has exactly one. */

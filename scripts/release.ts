@@ -9,16 +9,7 @@ import { Refused } from './publish/tools.ts';
 
 const UNRELEASED = '## Unreleased';
 const CHART = 'deploy/helm/evenkeel/Chart.yaml';
-const SURFACE = 'surface/exports.txt';
-const CHANGED = [
-  SURFACE,
-  'package.json',
-  'package-lock.json',
-  'src/version.ts',
-  'CHANGELOG.md',
-  CHART,
-  INSTALL_PAGE,
-];
+const CHANGED = ['package.json', 'package-lock.json', 'src/version.ts', 'CHANGELOG.md', CHART, INSTALL_PAGE];
 
 function git(...args: string[]): string {
   return execFileSync('git', args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] }).trim();
@@ -70,7 +61,6 @@ function release(version: string): void {
     npm('version', version, '--allow-same-version', '--no-git-tag-version', '--ignore-scripts');
     edit('src/version.ts', /'\d+\.\d+\.\d+'/, `'${version}'`);
     edit(CHART, /(?<=^(?:version|appVersion): ).*/gm, version);
-    edit(SURFACE, /(?<=\bVERSION = ")\d+\.\d+\.\d+/g, version);
     const date = new Date().toISOString().slice(0, 10);
     edit('CHANGELOG.md', UNRELEASED, `${UNRELEASED}\n\n## ${version} (${date})`);
     edit(INSTALL_PAGE, INSTALL_STEPS, publishedSteps(findRepository(process.env)));

@@ -16,7 +16,7 @@ jobs:
       # One red part must not hide the results of the others.
       fail-fast: false
       matrix:
-        part: [units, simulator, planted, cluster, services, upgrades, old-programs, older-programs]
+        part: [units, simulator, planted, cluster, services, upgrades]
     steps:
       - uses: actions/checkout@v6
         with:

@@ -23,7 +23,6 @@ beforeEach(() => {
   write(CHART, 'apiVersion: v2\nversion: 0.1.0\nappVersion: 0.1.0\n');
   write('.gitignore', '*.tgz\ndist\n');
   mkdirSync(join(project, 'surface'));
-  write('surface/exports.txt', 'small VERSION :: VERSION = "0.1.0"\n');
   mkdirSync(join(project, 'docs'));
   write('docs/install.md', readFileSync(join(ROOT, 'docs/install.md'), 'utf8'));
   git('init', '--quiet');
@@ -80,7 +79,7 @@ it('a release sets the version everywhere, dates the changelog, packs, commits a
   expect(git('describe')).toBe('v0.2.0');
   expect(existsSync(join(project, 'small-0.2.0.tgz'))).toBe(true);
   expect(existsSync(join(project, 'small-client-0.2.0.tgz'))).toBe(true);
-  for (const path of ['package.json', 'package-lock.json', 'src/version.ts', 'surface/exports.txt']) {
+  for (const path of ['package.json', 'package-lock.json', 'src/version.ts']) {
     expect(readFileSync(join(project, path), 'utf8')).toContain('0.2.0');
   }
   expect(readFileSync(join(project, CHART), 'utf8')).toBe(

@@ -1,3 +1,0 @@
-export function exportLines(
-  root: string,
-): Promise<{ exports: string[]; required: string[]; options: string[] }>;
