@@ -6,7 +6,6 @@ import {
   copyCauseOf,
   emptyPrice,
   EVENTS,
-  hasFeature,
   hasWorkerLabel,
   decideHome,
   isCutOff,
@@ -155,12 +154,10 @@ function createHeader(
     ...(queue.bytesLeft > 0 && { copyBytes: queue.bytesLeft }),
     ...(queue.bytesLeft > 0 && queue.unsizedLeft > 0 && { unsizedCopies: queue.unsizedLeft }),
     ...(made.load && { load: { before: rounded(made.load.before), after: rounded(made.load.after) } }),
-    ...(hasFeature(cluster.facts, 'prices') && {
-      ...(made.minimumLeaderMovesForCopies !== undefined && {
-        minimumLeaderMovesForCopies: made.minimumLeaderMovesForCopies + cutOvers,
-      }),
-      ...priceWithCopiesInFlight(made, queue),
+    ...(made.minimumLeaderMovesForCopies !== undefined && {
+      minimumLeaderMovesForCopies: made.minimumLeaderMovesForCopies + cutOvers,
     }),
+    ...priceWithCopiesInFlight(made, queue),
   };
 }
 

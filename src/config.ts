@@ -17,7 +17,7 @@ import { LOG_LEVELS, type LogLevel } from './platform/logging/levels.ts';
 import { DEFAULT_CONNECTIONS_PER_ADDRESS, MAX_CONNECTIONS } from './platform/net/limits/socket-shares.ts';
 import { messageOf } from './platform/thrown.ts';
 import type { ListenerConfig, TlsConfig } from './wire/index.ts';
-import { CLUSTER_VERSIONS, rangeText } from './version.ts';
+import { CLUSTER_VERSIONS } from './version.ts';
 
 /** The configuration of one node. Times are in ms. */
 export interface ServeConfig extends ListenerConfig {
@@ -201,7 +201,8 @@ const peerNames = list
   .pipe(z.array(z.tuple([id, hostName], 'it must list id=name')))
   .refine((pairs) => new Set(new Map(pairs).values()).size === pairs.length, 'it has an id or a name twice');
 
-const HOLDABLE = `it must be a cluster version that this release speaks: ${rangeText(CLUSTER_VERSIONS)}`;
+// A hold below the floor is refused only at the start, because the cluster may have passed it.
+const HOLDABLE = `it must be a cluster version, at most ${CLUSTER_VERSIONS.max}`;
 
 const serveSchema = z.object({
   nodeId: id,
@@ -224,7 +225,7 @@ const serveSchema = z.object({
   holdClusterVersion: z
     .string()
     .transform((text) => (text === '' ? undefined : Number(text)))
-    .pipe(z.int(HOLDABLE).min(CLUSTER_VERSIONS.min, HOLDABLE).max(CLUSTER_VERSIONS.max, HOLDABLE).optional()),
+    .pipe(z.int(HOLDABLE).positive(HOLDABLE).max(CLUSTER_VERSIONS.max, HOLDABLE).optional()),
   insecure: z.enum(['true', 'false', '1', '0', '']).transform((text) => text === 'true' || text === '1'),
   logLevel: z.enum(LOG_LEVELS),
   electionTimeoutMs: milliseconds,

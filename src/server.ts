@@ -5,6 +5,7 @@ import {
   type StateMachine,
   type Transport,
 } from '../raft/index.ts';
+import { FIRST_CLUSTER_VERSION } from '../placement/model/features.ts';
 import type { Clock } from './platform/clock.ts';
 import type { Random } from './platform/random.ts';
 import { Guard, OPEN_ACCESS, prepareAccess, type PreparedAccess } from './access/index.ts';
@@ -17,6 +18,9 @@ import {
   findGroup,
   handOver,
   HoldFile,
+  holdRefusal,
+  laterHold,
+  nextHold,
   LocalNode,
   logLeadership,
   followLeaderTime,
@@ -36,7 +40,7 @@ import {
   type DeprecatedNames,
   type Surfaces,
 } from './node/index.ts';
-import { serveBackups } from './backup/index.ts';
+import { replayStorage, serveBackups } from './backup/index.ts';
 import type { ServeConfig } from './config.ts';
 import { sharedSettings } from './shared-settings.ts';
 import { failoverMsAt, Control, InlinePlanner, type PlannerHost } from './control/index.ts';
@@ -174,6 +178,7 @@ async function build(options: NodeOptions, clocks: WallClocks, stoppers: Stopper
   let storage: RaftStorage | null = directory.storage;
   // Until Raft owns the storage, a failed start must close it here.
   stoppers.add(() => storage?.close());
+  const holds = await openHolds(options, directory);
   const clientNet = waitingForOwnName(options.net, clock, (reason) => logger.warn({}, reason));
   const early = new ConsoleFiles({ isDemo: options.demo !== undefined });
   const clients = await ClientListener.open(clientNet, config.listen, listeners.client, (request, response) =>
@@ -184,8 +189,6 @@ async function build(options: NodeOptions, clocks: WallClocks, stoppers: Stopper
     logger.warn({}, reason);
     clients.waitFor(reason);
   });
-  const holds = await HoldFile.open(disk, dataDir);
-  if (config.holdClusterVersion !== undefined) await holds.holdAt(config.holdClusterVersion, clock.wallNow());
   const feed = new ChangeRing();
   const machine = new Machine(feed);
   const peers = createPeers({ ...options, net: peerNet }, { directory, listeners, state: machine.view });
@@ -234,8 +237,6 @@ async function build(options: NodeOptions, clocks: WallClocks, stoppers: Stopper
   stoppers.add(recordElections(node));
   stoppers.add(followLeaderTime(node));
   serveVersion(node, holds);
-  const rise = raiseWhenPossible({ node, holds, clock, logger });
-  stoppers.add(rise.stop);
 
   const health = { isStorageOpen: true, isDraining: false };
   const stopItself = (error: Error): void => {
@@ -247,6 +248,7 @@ async function build(options: NodeOptions, clocks: WallClocks, stoppers: Stopper
     options.onFatal(error);
   };
   raft.onFatal(stopItself);
+  stoppers.add(raiseWhenPossible({ node, holds, clock, logger, onHeld: stopItself }));
   const diskWatch = watchDisk(node, {
     disk,
     clock,
@@ -271,7 +273,7 @@ async function build(options: NodeOptions, clocks: WallClocks, stoppers: Stopper
 
   const { metrics, ...surfaces } = startSurfaces(
     options,
-    { node, health, storage: figures, access, listeners, tryRaise: rise.tried },
+    { node, health, storage: figures, access, listeners },
     stoppers,
   );
   clients.serve(surfaces);
@@ -301,6 +303,26 @@ async function build(options: NodeOptions, clocks: WallClocks, stoppers: Stopper
   };
 }
 
+/**
+ * Opens the file of holds, and adds the hold that the node was started with.
+ * @throws EvenkeelError `upgrade_required` if a hold keeps the stored cluster below the floor
+ */
+async function openHolds({ config, disk, clock }: NodeOptions, directory: DataDirectory): Promise<HoldFile> {
+  const holds = await HoldFile.open(disk, config.dataDir);
+  const version = config.holdClusterVersion;
+  const hold =
+    version === undefined ? holds.hold : nextHold(holds.hold, { version, held: true }, clock.wallNow());
+  const latest = laterHold(holds.hold, hold);
+  // Only the log can tell whether the cluster has passed the hold, so it is replayed where that matters.
+  if (holdRefusal(latest, FIRST_CLUSTER_VERSION) !== null) {
+    const { machine } = await replayStorage(directory.storage);
+    const refusal = holdRefusal(latest, machine.view.clusterVersion);
+    if (refusal !== null) throw refusal;
+  }
+  await holds.merge(hold);
+  return holds;
+}
+
 /** Starts `control`, and builds the handlers for brokers, RPC and HTTP. */
 function startSurfaces(
   options: NodeOptions,
@@ -310,7 +332,6 @@ function startSurfaces(
     readonly storage: StorageFigures;
     readonly access: PreparedAccess;
     readonly listeners: ListenerSettings;
-    readonly tryRaise: () => Promise<void>;
   },
   stoppers: Stoppers,
 ): Surfaces & { readonly metrics: Metrics } {
@@ -337,7 +358,6 @@ function startSurfaces(
     log: logger,
     longLeases: options.longLeases ?? true,
     lacksCpu: () => cpu.status.isShort,
-    tryRaise: parts.tryRaise,
   });
   control.start();
   stoppers.add(() => control.stop());

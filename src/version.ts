@@ -1,4 +1,8 @@
-import { FIRST_CLUSTER_VERSION, NEWEST_CLUSTER_VERSION } from '../placement/model/features.ts';
+import {
+  FIRST_RELEASES,
+  FLOOR_CLUSTER_VERSION,
+  NEWEST_CLUSTER_VERSION,
+} from '../placement/model/features.ts';
 
 /** The package's version. A test compares it with package.json. */
 export const VERSION = '0.11.0';
@@ -10,7 +14,10 @@ export interface VersionRange {
 }
 
 /** What this release speaks. `placement/model/features.ts` says what each version brings. */
-export const CLUSTER_VERSIONS: VersionRange = { min: FIRST_CLUSTER_VERSION, max: NEWEST_CLUSTER_VERSION };
+export const CLUSTER_VERSIONS: VersionRange = { min: FLOOR_CLUSTER_VERSION, max: NEWEST_CLUSTER_VERSION };
+
+/** The oldest release whose processes work beside those of this release. */
+export const OLDEST_PEER_RELEASE = FIRST_RELEASES[FLOOR_CLUSTER_VERSION];
 
 /** Returns `1` or `1 to 2`. */
 export function rangeText({ min, max }: VersionRange): string {

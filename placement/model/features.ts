@@ -19,6 +19,13 @@ export const FIRST_RELEASES = {
   8: '0.10.0',
 } as const;
 
+/**
+ * The lowest version at which this release runs a cluster. Data of a lower version opens, and the first Raft
+ * leader raises it before it does anything else. So only code that reads stored data asks for a feature up to
+ * the floor.
+ */
+export const FLOOR_CLUSTER_VERSION = 8;
+
 export const NEWEST_CLUSTER_VERSION = Math.max(...Object.keys(FIRST_RELEASES).map(Number));
 
 interface FeatureRow {
@@ -224,4 +231,9 @@ export function hasFeature(cluster: Versioned, feature: Feature): boolean {
  */
 export function hasReached({ clusterVersion = NEWEST_CLUSTER_VERSION }: Versioned, version: number): boolean {
   return clusterVersion >= version;
+}
+
+/** Whether the cluster has reached the floor, below which it serves nobody. */
+export function hasReachedFloor(cluster: Versioned): boolean {
+  return hasReached(cluster, FLOOR_CLUSTER_VERSION);
 }

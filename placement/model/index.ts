@@ -46,4 +46,3 @@ export * from './shard/write.ts';
 export * from './snapshot.ts';
 export * from './deprecated.ts';
 export { hasWorkerLabel, worksOn } from './broker/workers.ts';
-export { asOf } from './fields/as-of.ts';

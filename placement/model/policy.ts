@@ -246,16 +246,7 @@ export function balancesTotals(cluster: Versioned & { readonly policy: Policy })
   return hasFeature(cluster, 'balancedTotals') && cluster.policy.balanceTotals !== false;
 }
 
-/**
- * Like `policyInForce`, but for a policy in a node's answer. An answer without a cluster version comes from
- * an earlier release, and counts as version 1.
- */
-export function shownPolicy({
-  policy,
-  clusterVersion = 1,
-}: {
-  readonly policy: Policy;
-  readonly clusterVersion?: number | undefined;
-}): Policy {
-  return { ...policyInForce(policy), balanceTotals: balancesTotals({ policy, clusterVersion }) };
+/** Like `policyInForce`, but with `balanceTotals` too, for people. */
+export function shownPolicy({ policy }: { readonly policy: Policy }): Policy {
+  return { ...policyInForce(policy), balanceTotals: balancesTotals({ policy }) };
 }

@@ -1,10 +1,4 @@
-import {
-  DEFAULT_POLICY,
-  hasFeature,
-  isServing,
-  type Lifecycle,
-  type Resource,
-} from '../../placement/model/index.ts';
+import { DEFAULT_POLICY, isServing, type Lifecycle, type Resource } from '../../placement/model/index.ts';
 import type { Configuration, ConfigurationChange, RaftNode } from '../../raft/index.ts';
 import { DATA_ADDRESS } from '../../src/broker/index.ts';
 import type { ServeConfig } from '../../src/config.ts';
@@ -40,9 +34,6 @@ import type {
   SimTarget,
   WriteRequest,
 } from './target.ts';
-
-/** How long the clients of a new cluster wait for its version, ms. It cannot rise while a member is away. */
-const RISE_MS = 1_000;
 
 const PEER_PORT = 7501;
 const RESERVE_BYTES = 2 ** 29;
@@ -313,9 +304,6 @@ class ServerMember implements Member, PlacementView {
     // otherwise no leadership would return to a broker amid faults.
     if (this.#node.state.policy.dampAfterDowns === undefined)
       await this.setPolicy({ dampAfterDowns: 1 }, deadlineMs);
-    const hasRisen = hasFeature(this.#node.state, 'nonExclusive');
-    if (!hasRisen && this.#node.clusterTimeMs() < RISE_MS)
-      throw new EvenkeelError('unavailable', 'the version is rising');
     for (const name of keys) {
       const resource = {
         kind: 'stream' as const,
@@ -325,7 +313,7 @@ class ServerMember implements Member, PlacementView {
         durable: true,
         zonePolicy: null,
         labels: {},
-        ...(NON_EXCLUSIVE.includes(name) && hasRisen && { exclusive: false }),
+        ...(NON_EXCLUSIVE.includes(name) && { exclusive: false }),
       };
       try {
         await this.#node.propose({ type: 'createResource', resource }, { deadlineMs });

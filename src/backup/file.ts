@@ -1,27 +1,17 @@
 // A backup file has a first line, a line of JSON, a snapshot, and the SHA-256 of all that (docs/internals/formats.md).
-//
-// The CLIs of 0.3.0 and 0.4.0 decode that snapshot before they store the file, and refuse any field that they do not know.
-// They do ignore unknown keys of the JSON. So the snapshot stays in the form of 0.3.0, and the whole state goes into the JSON.
 import { createHash } from 'node:crypto';
-import { constants, deflateRawSync, inflateRawSync } from 'node:zlib';
+import { inflateRawSync } from 'node:zlib';
 import * as z from 'zod';
 import { EvenkeelError, newerFormat } from '../errors.ts';
-import {
-  atBaseline,
-  decodeSnapshot,
-  encodeRows,
-  isAboveBaseline,
-  type Captured,
-  type ClusterState,
-} from '../state/index.ts';
+import { decodeSnapshot, encodeRows, type Captured, type ClusterState } from '../state/index.ts';
 
-/**
- * The version in a backup's first line. Every client that stores a backup must know it, so raising it would
- * break old backup jobs.
- */
+/** The version in a backup's first line. */
 const FRAME = 1;
-/** The version in the field `format` of the JSON. Only a reader that needs the whole state must know it. */
-const FORMAT = 2;
+/**
+ * The highest value of the field `format` of the JSON. Format 2 is only read: it has the state in the JSON,
+ * and after that a partial snapshot that must not be restored.
+ */
+const NEWEST_FORMAT = 2;
 const MAGIC = 'evenkeel-backup';
 const DIGEST_BYTES = 32;
 const NEWLINE = 0x0a;
@@ -40,7 +30,7 @@ const headerSchema = z.object({
 });
 
 const formatSchema = z.object({ format: z.int().default(1) });
-/** The parts of the whole state's snapshot, each deflated and in base64. */
+/** In format 2, the parts of the snapshot, each deflated and in base64. */
 const wholeSchema = z.object({ snapshot: z.array(z.string()) });
 
 export type BackupHeader = Readonly<z.infer<typeof headerSchema>>;
@@ -62,21 +52,8 @@ export function* backupParts(header: BackupHeader, rows: Captured): Generator<Ui
 }
 
 function* contentParts(header: BackupHeader, rows: Captured): Generator<Uint8Array, void> {
-  yield Buffer.from(`${MAGIC} ${FRAME}\n`);
-  if (!isAboveBaseline(rows)) {
-    yield Buffer.from(`${JSON.stringify(header)}\n`);
-    return yield* encodeRows(rows);
-  }
-  const closing = ']}';
-  yield Buffer.from(JSON.stringify({ ...header, format: FORMAT, snapshot: [] }).slice(0, -closing.length));
-  let comma = '';
-  for (const part of encodeRows(rows)) {
-    const deflated = deflateRawSync(part, { level: constants.Z_BEST_SPEED });
-    yield Buffer.from(`${comma}"${deflated.toString('base64')}"`);
-    comma = ',';
-  }
-  yield Buffer.from(`${closing}\n`);
-  yield* encodeRows(atBaseline(rows));
+  yield Buffer.from(`${MAGIC} ${FRAME}\n${JSON.stringify(header)}\n`);
+  yield* encodeRows(rows);
 }
 
 /** Passes the parts of a backup on, and throws `corrupt` at their end unless they match their digest. */
@@ -101,26 +78,12 @@ export async function* checkedParts(parts: AsyncIterable<Uint8Array>): AsyncGene
 export function decodeBackup(file: Buffer, source: string): Backup {
   const { header, json, snapshot } = openFrame(file, source);
   const { format } = unlessDamaged(source, () => formatSchema.parse(json));
-  if (format > FORMAT) throw newerFormat(source, format, FORMAT);
-  if (format < FORMAT) return { header, state: decodeSnapshot(snapshot) };
+  if (format > NEWEST_FORMAT) throw newerFormat(source, format, NEWEST_FORMAT);
+  if (format === 1) return { header, state: decodeSnapshot(snapshot) };
   const parts = unlessDamaged(source, () =>
     wholeSchema.parse(json).snapshot.map((part) => inflateRawSync(Buffer.from(part, 'base64'))),
   );
   return { header, state: decodeSnapshot(Buffer.concat(parts)) };
-}
-
-/**
- * Like `decodeBackup`, but for a backup from a newer release it returns the part that all releases can read.
- * That part must never be restored.
- */
-export function decodeKnownPart(file: Buffer, source: string): Backup {
-  try {
-    return decodeBackup(file, source);
-  } catch (error) {
-    if (!(error instanceof EvenkeelError) || error.code !== 'newer_format') throw error;
-    const { header, snapshot } = openFrame(file, source);
-    return { header, state: decodeSnapshot(snapshot) };
-  }
 }
 
 function openFrame(file: Buffer, source: string): { header: BackupHeader; json: unknown; snapshot: Buffer } {

@@ -51,16 +51,13 @@ export async function openNode(place: Place): Promise<DataDirectory> {
 
 /** Loads the storage, applies its whole log, and returns a backup file of the resulting state. */
 export async function buildBackup({ storage, identity }: DataDirectory, place: Place): Promise<Buffer> {
-  const { hardState, snapshot, entries } = await storage.load();
+  const { machine, hardState, snapshot, entries } = await replayStorage(storage);
   const group = await readGroup(place.disk, join(place.directory, 'group.json'));
   if (snapshot === null && entries.length === 0)
     throw new EvenkeelError(
       'not_found',
       `${place.directory} has no log: its node never took part in a cluster`,
     );
-  const machine = new Machine({ push: () => {}, reset: () => {} });
-  if (snapshot !== null) machine.restore(await readSnapshotData(storage, snapshot), snapshot.meta.index);
-  for (let at = 0; at < entries.length;) at += machine.apply(entries.slice(at, at + 1)).length;
   const changed = entries.findLast(({ kind }) => kind === 'config');
   const configuration = changed ? decodeConfiguration(changed.data) : snapshot?.meta.configuration;
   const members = configuration
@@ -75,6 +72,18 @@ export async function buildBackup({ storage, identity }: DataDirectory, place: P
     members: Object.fromEntries(members.map(({ id, address }) => [id, address])),
   };
   return Buffer.concat([...backupParts(header, machine.capture())]);
+}
+
+/** Returns what a storage holds, and a machine that has applied all of it, committed or not. */
+export async function replayStorage(
+  storage: RaftStorage,
+): Promise<Awaited<ReturnType<RaftStorage['load']>> & { readonly machine: Machine }> {
+  const stored = await storage.load();
+  const { snapshot, entries } = stored;
+  const machine = new Machine({ push: () => {}, reset: () => {} });
+  if (snapshot !== null) machine.restore(await readSnapshotData(storage, snapshot), snapshot.meta.index);
+  for (let at = 0; at < entries.length;) at += machine.apply(entries.slice(at, at + 1)).length;
+  return { ...stored, machine };
 }
 
 async function readSnapshotData(storage: RaftStorage, snapshot: Snapshot): Promise<Uint8Array> {

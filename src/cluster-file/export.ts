@@ -49,8 +49,7 @@ export function* exportCluster(state: StateView, nowMs: number): Generator<void,
   const isDeploying = deployAmong(rows.brokers, nowMs) !== null;
   const timed =
     isDeploying || rows.brokers.some(hasTimes) || rows.stops.length > 0 || (yield* some(taken, isTimed));
-  // The field `redeployed` is exported only during a deploy, since release 0.3.0 cannot read a file that has
-  // it.
+  // The field `redeployed` means nothing once a deploy is over.
   const brokers = isDeploying ? rows.brokers : rows.brokers.map(({ redeployed: _over, ...row }) => row);
   const file = clusterFile({ timeMs: timed ? nowMs : undefined, layout, ...rows, brokers });
   const assignments: Assignment[] = [];

@@ -1,8 +1,7 @@
-import { hasReached, versionOf } from '../../placement/model/features.ts';
+import { hasReached } from '../../placement/model/features.ts';
 import { EvenkeelError } from '../errors.ts';
 import { requirementReader, type Requirement } from './since.ts';
 import { COMMANDS, type Command } from './types.ts';
-import { isForWorkers } from './worker-resources.ts';
 
 const READERS = Object.fromEntries(
   Object.entries(COMMANDS).map(([type, fields]) => [type, requirementReader(type, fields)]),
@@ -10,18 +9,7 @@ const READERS = Object.fromEntries(
 
 /** Returns the lowest cluster version at which all members can apply a well-formed command. */
 export function requirementOf(command: Command): Requirement {
-  const requirement = READERS[command.type](command);
-  const isRaised = requirement.version < versionOf('workers') && createsForWorkers(command);
-  return isRaised ? { version: versionOf('workers'), what: 'a resource for workers' } : requirement;
-}
-
-/**
- * Whether the command creates a resource for workers. That uses no new field, but an earlier release would
- * refuse it.
- */
-function createsForWorkers(command: Command): boolean {
-  if (command.type === 'createResource') return isForWorkers(command.resource);
-  return command.type === 'applyResources' && command.resources.some(isForWorkers);
+  return READERS[command.type](command);
 }
 
 /** Returns `upgrade_required` if the cluster's version is too low for something, or else null. */

@@ -1,12 +1,5 @@
-import {
-  cutOffText,
-  hasFeature,
-  isAhead,
-  isServing,
-  splitShard,
-  versionOf,
-} from '../../placement/model/index.ts';
-import { adoptionProblem, requirementOf, versionRefusal } from '../command/index.ts';
+import { cutOffText, isAhead, isServing, splitShard } from '../../placement/model/index.ts';
+import { adoptionProblem } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { AdoptAnswer, AdoptParams, ControlNode } from '../node/index.ts';
 import { counted } from '../platform/text/counted.ts';
@@ -50,11 +43,7 @@ export async function adopt(
   const leaderRecords = leaderTerm.reports.shards.offsets(shard)?.leaderOffset ?? null;
   const isExclusive = state.resources.get(splitShard(shard).resource)?.exclusive !== false;
   const loss =
-    lossText(row, from, copies, leaderRecords) +
-    (isExclusive ? '' : `. ${cutOffText(row.leader)}`) +
-    (!hasFeature(state, 'evidence')
-      ? `. Below cluster version ${versionOf('evidence')}, a broker that returns may cut those records off its copy: copy its directory first`
-      : '');
+    lossText(row, from, copies, leaderRecords) + (isExclusive ? '' : `. ${cutOffText(row.leader)}`);
   const answer = { shard, from, generation, records: copies.get(from)?.end ?? null, leaderRecords, loss };
   const command = {
     type: 'adoptShard',
@@ -63,10 +52,8 @@ export async function adopt(
     incarnation,
     expectedGeneration: generation,
     loss,
-    ...(hasFeature(state, 'evidence') && { copy: { lastEpoch, end } }),
+    copy: { lastEpoch, end },
   } as const;
-  const tooEarly = versionRefusal(requirementOf(command), state.clusterVersion);
-  if (tooEarly !== null) throw tooEarly;
   if (dryRun) return { ...answer, revision: state.revision, written: false };
   const { revision } = await leaderTerm.propose(command, request ?? undefined, by);
   return { ...answer, revision, written: true };

@@ -1,4 +1,3 @@
-import { hasFeature } from '../../placement/model/features.ts';
 import {
   batchOf,
   MAX_BATCHED_COMMANDS,
@@ -54,8 +53,7 @@ export class Batcher {
    * of its own.
    */
   propose(command: Batchable): Promise<Proposed> {
-    const { clock, state, propose } = this.#options;
-    if (!hasFeature(state, 'batches')) return propose(command);
+    const { clock } = this.#options;
     return new Promise((resolve, reject) => {
       this.#waiting.push({ command, resolve, reject });
       this.#rows += estimateRows(command);

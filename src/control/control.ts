@@ -1,6 +1,4 @@
-import { hasFeature } from '../../placement/model/index.ts';
 import { EvenkeelError } from '../errors.ts';
-import { unawaited } from '../platform/unawaited.ts';
 import { disconnected } from './leases/contact.ts';
 import { heartbeat, heartbeats } from './leases/heartbeats.ts';
 import { inventory, register } from './registration/register.ts';
@@ -17,8 +15,8 @@ import { BrokerUpkeep } from './upkeep/upkeep.ts';
 
 /**
  * Runs the duties of the Raft leader: it tracks brokers, declares silent brokers down, plans and writes
- * placements, and serves the requests of brokers and operators. These duties start when this node has applied
- * the no-op entry of its term as leader. When that term ends, everything learnt in it is dropped.
+ * placements, and serves the requests of brokers and operators. These duties start when this node is the
+ * established leader. When that term ends, everything learnt in it is dropped.
  */
 export class Control {
   readonly #options: ControlOptions;
@@ -90,7 +88,7 @@ export class Control {
   }
 
   #follow(): void {
-    const { node, planner, tryRaise, isDryRun = false } = this.#options;
+    const { node, planner, isDryRun = false } = this.#options;
     const { established, term } = node.leadership();
     if (established && this.#leaderTerm?.term === term) return;
     this.#end();
@@ -100,12 +98,7 @@ export class Control {
     if (!isDryRun) this.#upkeep = new BrokerUpkeep(this.#leaderTerm, this.#options);
     this.#leaderTerm.start();
     this.#upkeep?.start();
-    const { passes } = this.#leaderTerm;
-    // A new cluster may have formed in place of a lost cluster, so even its first epochs must come from the
-    // clock. Raise the cluster version before the first pass.
-    const isNew = node.state.assignments.size === 0 && !hasFeature(node.state, 'clockEpochs');
-    if (isNew && tryRaise) unawaited(tryRaise().then(() => passes.start({ isDryRun })));
-    else passes.start({ isDryRun });
+    this.#leaderTerm.passes.start({ isDryRun });
   }
 
   #end(): void {

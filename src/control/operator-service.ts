@@ -1,10 +1,4 @@
-import {
-  assignmentRow,
-  fenceTimeoutOf,
-  protectionProblem,
-  splitShard,
-  type FinalAct,
-} from '../../placement/model/index.ts';
+import { assignmentRow, protectionProblem, splitShard, type FinalAct } from '../../placement/model/index.ts';
 import type { OperatorAnswer } from '../../placement/walk/index.ts';
 import { type RowResult } from '../command/index.ts';
 import type {
@@ -148,22 +142,10 @@ function concerns(leaderTerm: LeaderTerm, state: StateView, timings: BrokerTimin
     ...(spared.length > 0 && { spared }),
     ...(plan?.stops && { stops: plan.stops }),
     blocked: blocked(leaderTerm),
-    stuck: stuck(leaderTerm, state),
+    // Members of release 0.10.0 refuse an answer without this field, although they do not use it.
+    ...{ stuck: { count: 0, longest: null } },
     unheard,
     downAfterMs: leaderTerm.leases.liveness.patience * usualWaitMs(timings, state),
-  };
-}
-
-function stuck(leaderTerm: LeaderTerm, { brokers, policy }: StateView): Concerns['stuck'] {
-  const nowMs = leaderTerm.nowMs();
-  const found = [...leaderTerm.outages.unserved.list()].filter(
-    ({ cause, leader, sinceMs }) =>
-      cause === 'opening' && nowMs - sinceMs >= fenceTimeoutOf(brokers.get(leader), policy),
-  );
-  const [first] = found;
-  return {
-    count: found.length,
-    longest: first ? { shard: first.shard, forMs: nowMs - first.sinceMs } : null,
   };
 }
 

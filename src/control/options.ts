@@ -14,8 +14,6 @@ export interface ControlOptions {
   readonly lacksCpu?: () => boolean;
   /** If `false`, the leader does not grant longer leases while it lacks CPU. */
   readonly longLeases?: boolean;
-  /** Raises the cluster version if the members allow it. */
-  readonly tryRaise?: () => Promise<void>;
   /** If true, the leader plans and answers questions, but starts no move and declares no broker down. */
   readonly isDryRun?: boolean;
 }

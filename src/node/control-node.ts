@@ -75,7 +75,7 @@ export interface StillMember {
 export interface LeaderStatus {
   readonly term: number;
   readonly leaderId: string | null;
-  /** Whether this node is the leader, and has applied the first entry of its term. */
+  /** Whether this node is the leader, has applied the first entry of its term, and the cluster is at the floor or above. */
   readonly established: boolean;
 }
 

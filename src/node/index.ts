@@ -23,8 +23,8 @@ export { askPeer, MAX_CALL_BYTES, serveToPeers, type PeerCaller } from './peer-c
 export { handOver, serveTransfer, successors } from './members/transfer.ts';
 export { Activity, reported, timeApply, type OpenWatch } from './activity.ts';
 export { logLeadership, recordElections } from './members/group-history.ts';
-export { HoldFile, holdsAt, nextHold } from './version/hold.ts';
-export { raiseWhenPossible, wouldWidenEpochs } from './version/rise.ts';
+export { HoldFile, holdRefusal, holdsAt, laterHold, nextHold } from './version/hold.ts';
+export { raiseWhenPossible } from './version/rise.ts';
 export { commonVersion, obstacles, serveVersion, surveyVersions, type Survey } from './version/survey.ts';
 export { deprecatedNames, type DeprecatedNames } from './deprecated.ts';
 export { compareClocks } from './clocks/compare.ts';

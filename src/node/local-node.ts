@@ -1,3 +1,4 @@
+import { hasReachedFloor } from '../../placement/model/features.ts';
 import { RaftError, type RaftNode, type RaftState } from '../../raft/index.ts';
 import type { Clock } from '../platform/clock.ts';
 import { MAX_STATE_BYTES, type Command, type Proposed, type ProposeOptions } from '../command/index.ts';
@@ -50,6 +51,8 @@ export class LocalNode implements ControlNode {
   readonly #proposer: Proposer;
   readonly #services: Partial<Services> = {};
   #leadership: LeaderStatus = { term: 0, leaderId: null, established: false };
+  /** Whether this node leads in Raft, and has applied the first entry of its term. */
+  #leads = false;
   readonly #listeners = new Set<(leadership: LeaderStatus) => void>();
 
   constructor(options: LocalNodeOptions) {
@@ -76,6 +79,12 @@ export class LocalNode implements ControlNode {
   onLeadership(listener: (leadership: LeaderStatus) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
+  }
+
+  /** Establishes this node as the leader if it has only waited for the cluster to rise to the floor. */
+  noticeRise(): void {
+    const { term, leaderId, established } = this.#leadership;
+    if (!established && this.#leads && hasReachedFloor(this.state)) this.#announce(term, leaderId);
   }
 
   propose(command: Command, options: ProposeOptions): Promise<Proposed> {
@@ -207,7 +216,12 @@ export class LocalNode implements ControlNode {
   }
 
   #follow({ role, term, leaderId, noopApplied }: RaftState): void {
-    const established = role === 'leader' && noopApplied;
+    this.#leads = role === 'leader' && noopApplied;
+    this.#announce(term, leaderId);
+  }
+
+  #announce(term: number, leaderId: string | null): void {
+    const established = this.#leads && hasReachedFloor(this.state);
     if (!established) this.time.stop();
     else if (!this.#leadership.established || this.#leadership.term !== term) this.time.run();
     this.#leadership = { term, leaderId, established };

@@ -99,8 +99,8 @@ export interface ExplainAnswer extends Pick<PlacementStatus, 'planningForMs' | '
     readonly generation: number;
     readonly leaderOffset: number;
     readonly followers: object;
-    /** Cluster time. Absent if the Raft leader runs release 0.2.0 or older. */
-    readonly reportedAtMs?: number;
+    /** Cluster time. */
+    readonly reportedAtMs: number;
   } | null;
   /**
    * The number of records in each other copy, as its own broker reports it. It is present only while no
@@ -176,10 +176,6 @@ export interface Concerns {
   /** Cluster time, ms. */
   readonly nowMs: number;
   readonly blocked: BlockedPlacement;
-  /**
-   * The stuck shards, for members of release 0.3.0 and earlier, which do not ask for `shard.observations`.
-   */
-  readonly stuck: StuckShards;
   /** Brokers that are silent for longer than their lease and not yet declared down. */
   readonly unheard: readonly { readonly broker: string; readonly forMs: number }[];
   /** The brokers that are heard, but say that they get no lease. */
@@ -239,12 +235,6 @@ export interface BlockedPlacement {
   readonly example: string | null;
 }
 
-/** Shards that have been opening, or fenced for a hand-over, for longer than a hand-over may take. */
-export interface StuckShards {
-  readonly count: number;
-  readonly longest: { readonly shard: string; readonly forMs: number } | null;
-}
-
 /** What the Raft leader has heard of the registered brokers that are live or draining. */
 export interface BrokerContacts {
   /** Present while brokers cannot reach each other. */
@@ -278,19 +268,17 @@ export interface OperatorServices {
   'shard.explain': (params: Pick<ShardParams, 'shard'>) => Promise<ExplainAnswer>;
   'shard.observations': (params: { readonly shard?: string }) => Promise<Observations>;
   /**
-   * Returns the out-of-sync copies of the given shard, or else of all moving shards, keyed by shard. Leaders
-   * before release 0.5.0 lack this service.
+   * Returns the out-of-sync copies of the given shard, or else of all moving shards, keyed by shard.
    */
   'shard.catchUps': (params: {
     readonly shard?: string;
   }) => Promise<Readonly<Record<string, readonly CatchUp[]>>>;
   'broker.contacts': (params: NoParams) => Promise<BrokerContacts>;
-  /** Asks these brokers to check their records at full speed. Leaders before release 0.8.0 lack this service. */
+  /** Asks these brokers to check their records at full speed. */
   'broker.awaitChecks': (params: { readonly brokers: readonly string[] }) => Promise<NoParams>;
   'broker.evict': (
     params: EvictParams,
   ) => Promise<{ readonly revision: number; readonly loss: string | null }>;
-  /** Leaders before release 0.7.0 lack this service. */
   'shard.discardUnsaved': (params: {
     readonly shard: string;
     readonly dryRun: boolean;

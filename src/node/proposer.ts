@@ -1,4 +1,4 @@
-import { FIRST_CLUSTER_VERSION, hasReached } from '../../placement/model/features.ts';
+import { FLOOR_CLUSTER_VERSION, hasReached, hasReachedFloor } from '../../placement/model/features.ts';
 import type { RaftNode } from '../../raft/index.ts';
 import {
   CAN_WAIT,
@@ -22,6 +22,7 @@ import type { Timer } from '../platform/clock.ts';
 import { decodeFrame, encodeStored } from '../platform/encoding/msgpack.ts';
 import { containsToken } from '../platform/text/secrets.ts';
 import { messageOf } from '../platform/thrown.ts';
+import { sleep } from '../platform/waits.ts';
 import { errorOf, Malformed, readResult, type CommandResult } from '../state/index.ts';
 import type { ControlNode } from './control-node.ts';
 import type { DiskGuard } from './disk/guard.ts';
@@ -34,6 +35,8 @@ import { SilentLeader, unlessSilent, type LeadershipSource } from './silent-lead
 export const PROPOSE_METHOD = 'command.propose';
 /** The waits after a leader refused or was unreachable. */
 const BACKOFF = { firstMs: 50, maxMs: 1_000 };
+/** How often a command looks whether the cluster has risen to the floor, which takes one entry. */
+const FLOOR_POLL_MS = 10;
 
 export interface ProposerParts {
   readonly node: LeadershipSource &
@@ -72,8 +75,9 @@ export class Proposer {
     const requirement = requirementOf(command);
     let data = this.#encode(command, requirement, options);
     // Nothing else is awaited before the first try, because a checked step must enter the log at once.
-    if (requirement.version > FIRST_CLUSTER_VERSION && !hasReached(this.#node.state, requirement.version))
-      await this.#checkVersion(requirement, options.deadlineMs);
+    const version = Math.max(requirement.version, FLOOR_CLUSTER_VERSION);
+    if (command.type !== 'raiseVersion' && !hasReached(this.#node.state, version))
+      await this.#awaitVersion({ ...requirement, version }, endMs);
     // The leader writes a cancellation for an operator. Its other orders change rows, which the members check.
     const isOrder = options.inTerm === undefined || command.type === 'cancelMoves';
     /** The reason why the outcome is unknown, if an earlier attempt may still take effect. */
@@ -111,7 +115,7 @@ export class Proposer {
   /** Proposes a command that another member forwarded. Leader only. Checks the bytes like those of any caller. */
   async accept(data: Uint8Array, deadlineMs: number): Promise<Uint8Array> {
     const { leaderId } = this.#node.leadership();
-    if (leaderId !== this.#node.nodeId) throw noLeader(leaderId);
+    if (leaderId !== this.#node.nodeId || !hasReachedFloor(this.#node.state)) throw noLeader(leaderId);
     const envelope = decodeForwarded(data);
     if (envelope.inTerm !== null) {
       throw new EvenkeelError('protocol_error', 'a command bound to one term must not be forwarded');
@@ -133,12 +137,17 @@ export class Proposer {
     return encodeStored(await this.#proposeHere(entry, deadlineMs, true));
   }
 
-  async #checkVersion(requirement: Requirement, deadlineMs: number): Promise<void> {
-    const { state } = this.#node;
-    // This member may lag behind, so it catches up before it refuses the command.
-    await this.#node.readBarrier(deadlineMs);
-    const refusal = versionRefusal(requirement, state.clusterVersion);
-    if (refusal !== null) throw refusal;
+  /** Waits for the rise to the floor, and then throws `upgrade_required` if the command needs more. */
+  async #awaitVersion(requirement: Requirement, endMs: number): Promise<void> {
+    const { state, clock } = this.#node;
+    for (;;) {
+      // This member may lag behind, so it catches up before it refuses the command.
+      await this.#node.readBarrier(endMs - clock.now());
+      const refusal = versionRefusal(requirement, state.clusterVersion);
+      if (refusal === null) return;
+      if (hasReachedFloor(state) || clock.now() + FLOOR_POLL_MS >= endMs) throw refusal;
+      await sleep(clock, FLOOR_POLL_MS);
+    }
   }
 
   /**

@@ -124,7 +124,6 @@ export interface MemberServices {
   'node.keys': (params: NoParams) => Promise<{ readonly problems: readonly string[] }>;
   /**
    * Returns the member's release and cluster versions. The member stores `hold` unless it knows a later one.
-   * Release 0.1.0 lacks this service.
    */
   'node.version': (params: { readonly hold: Hold }) => Promise<Statement>;
   /** Begins a backup of the member's applied state. With `willConfirm`, it counts only after `backup.confirm`. */
@@ -136,14 +135,14 @@ export interface MemberServices {
     readonly backupId: number;
     readonly chunk: number;
   }) => Promise<{ readonly data: string; readonly done: boolean }>;
-  /** Confirms that the client has stored the backup. Release 0.2.0 lacks this service. */
+  /** Confirms that the client has stored the backup. */
   'backup.confirm': (params: { readonly backupId: number }) => Promise<NoParams>;
   /** Returns the nodes in the member's `--members` that run another Raft group with the same cluster id. */
   'node.twins': (params: NoParams) => Promise<readonly { readonly id: string; readonly address: string }[]>;
   'node.disk': (params: NoParams) => Promise<DiskStatus>;
-  /** Returns whether the member lacks CPU. Release 0.3.0 lacks this service. */
+  /** Returns whether the member lacks CPU. */
   'node.cpu': (params: NoParams) => Promise<CpuStatus>;
-  /** Returns the settings that all members should share, by flag. Releases before 0.10.0 lack this service. */
+  /** Returns the settings that all members should share, by flag. */
   'node.settings': (
     params: NoParams,
   ) => Promise<{ readonly upForMs: number; readonly settings: Readonly<Record<string, string>> }>;

@@ -20,7 +20,6 @@ export { MAX_SESSION_BYTES, MAX_SESSIONS, SESSION_WINDOW } from './tables/sessio
 export { decodeInSteps, decodeSnapshot, encodeSnapshot } from './snapshot/snapshot.ts';
 export { ShardMap, type ShardRows } from './tables/shard-map.ts';
 export { inShardOrder } from './tables/shard-order.ts';
-export { atBaseline, isAboveBaseline } from './snapshot/baseline.ts';
 export { captureRows, encodeRows, snapshotParts, type Captured } from './snapshot/parts.ts';
 export { IMPORT_EXPIRY_MS, MAX_STAGED_IMPORTS, type ImportPart } from './tables/staged-imports.ts';
 export { isOnlyMeasured } from './measured.ts';

@@ -1,4 +1,4 @@
-// The coarser codes and counts that earlier releases offered, which are derived from the rows alone.
+// Coarse codes and counts of shards with problems, which are derived from the rows alone.
 import { isServing, rowCause, splitShard, type ShardCause } from '../../placement/model/index.ts';
 import type { AssignmentRow, BrokerRow, StateView } from '../state/index.ts';
 

@@ -1,4 +1,3 @@
-import { hasFeature } from '../../model/index.ts';
 import { IDLE, type LayoutInput } from '../input/input.ts';
 import type { BrokerTable } from '../input/brokers.ts';
 import type { Sets } from '../input/sets.ts';
@@ -22,14 +21,9 @@ export function bytesOn({ brokers }: LayoutInput, copies: Sets, sizes: Float64Ar
  */
 export function byteShares(cluster: LayoutInput, targets: Targets, copies: Sets): Float64Array {
   const { brokers } = cluster;
-  // An older Raft leader divides bytes by weight alone. While the cluster may elect such a leader, use its
-  // rule, or it would undo these moves.
-  const isByWeight = !hasFeature(cluster.snapshot, 'byteShares');
   const shares = new Float64Array(brokers.nowhere + 1);
-  for (const group of groupByRules(cluster, targets, copies, isByWeight)) {
-    const parts = isByWeight
-      ? partsByWeight(brokers, group.pool)
-      : withinReach(brokers, copiesDue(brokers, group), group.copies);
+  for (const group of groupByRules(cluster, targets, copies)) {
+    const parts = withinReach(brokers, copiesDue(brokers, group), group.copies);
     const allParts = parts.reduce((sum, part) => sum + part, 0);
     if (allParts > 0) parts.forEach((part, b) => (shares[b]! += (group.bytes * part) / allParts));
   }
@@ -38,7 +32,6 @@ export function byteShares(cluster: LayoutInput, targets: Targets, copies: Sets)
 
 /** Resources with the same rules, whose bytes are divided together. */
 interface RuleGroup {
-  readonly pool: BrokerTable;
   /** The bytes of these resources on brokers that take copies. */
   bytes: number;
   /** The copies of these resources on each broker that takes copies. */
@@ -47,17 +40,12 @@ interface RuleGroup {
   readonly resourcesByShares: Map<Shares, number>;
 }
 
-function groupByRules(
-  cluster: LayoutInput,
-  targets: Targets,
-  copies: Sets,
-  isByWeight: boolean,
-): RuleGroup[] {
+function groupByRules(cluster: LayoutInput, targets: Targets, copies: Sets): RuleGroup[] {
   const groups = new Map<object, RuleGroup>();
-  for (const [r, pool] of cluster.pools.entries()) {
-    const rules = isByWeight ? pool : targets.zones[r]!;
+  for (const r of cluster.pools.keys()) {
+    const rules = targets.zones[r]!;
     if (!groups.has(rules))
-      groups.set(rules, { pool, bytes: 0, copies: cluster.brokers.counts(), resourcesByShares: new Map() });
+      groups.set(rules, { bytes: 0, copies: cluster.brokers.counts(), resourcesByShares: new Map() });
     const group = groups.get(rules)!;
     addCopies(group, cluster, copies, r);
     const shares = targets.copies.shares[r]!;
@@ -87,13 +75,6 @@ function copiesDue(brokers: BrokerTable, { resourcesByShares }: RuleGroup): Floa
     for (const [{ exact }, resources] of resourcesByShares) due += resources * exact[b]!;
     return brokers.takes[b]! * due;
   });
-}
-
-/** Returns the weight of each broker that can take copies of the pool, and 0 for the others. */
-function partsByWeight(brokers: BrokerTable, pool: BrokerTable): Float64Array {
-  return Float64Array.from(brokers.counts(), (_, b) =>
-    pool.takes[b] === 1 && brokers.cap[b]! > 0 ? brokers.weight[b]! : 0,
-  );
 }
 
 /**

@@ -19,7 +19,7 @@ export class Group {
     this.#state = state;
     this.#members = members;
     this.#open = new Set(members);
-    this.#shares = state.lowersOnlyBusiest ? state.bound : this.#fairShares();
+    this.#shares = this.#fairShares();
   }
 
   share(b: number): number {
@@ -62,8 +62,7 @@ export class Group {
   setAside(b: number): void {
     this.#open.delete(b);
     this.#setAside.add(b);
-    if (this.#state.lowersOnlyBusiest) this.#open.clear();
-    else this.#shares = this.#fairShares();
+    this.#shares = this.#fairShares();
   }
 
   #fairShares(): Float64Array {

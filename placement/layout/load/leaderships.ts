@@ -1,4 +1,3 @@
-import { hasFeature } from '../../model/index.ts';
 import { RANK, type BrokerTable } from '../input/brokers.ts';
 import { IDLE, LED, type LayoutInput } from '../input/input.ts';
 import { NONE, Sets, type Places } from '../input/sets.ts';
@@ -36,15 +35,6 @@ export interface Led extends Quota {
   readonly shards: number[];
 }
 
-/**
- * Whether the stage must use the rule of release 0.2.0, which lowers only the busiest broker of a group, and
- * only towards its bound. The rule applies while the cluster may elect a Raft leader of that release, because
- * such a leader would undo other moves.
- */
-export function lowersOnlyBusiest({ snapshot }: LayoutInput): boolean {
-  return !hasFeature(snapshot, 'fairShares');
-}
-
 export function mayGive({ count, floor }: Quota): boolean {
   return count > floor;
 }
@@ -70,7 +60,6 @@ export class Leaderships {
   readonly totals: readonly Led[];
   /** The number of copies on each broker. Only the hand-over of a shard without data changes these counts. */
   readonly copyTotals: readonly Quota[];
-  readonly lowersOnlyBusiest: boolean;
   /**
    * Counts the shards that searches have examined. It measures the work done, and unlike a clock it is the
    * same on every machine.
@@ -104,7 +93,6 @@ export class Leaderships {
     const { brokers, shards } = cluster;
     this.cluster = cluster;
     this.weight = brokers.weight;
-    this.lowersOnlyBusiest = lowersOnlyBusiest(cluster);
     this.#hottestFixed = new Float64Array(brokers.nowhere);
     this.#targets = targets;
     this.#start = start;

@@ -27,7 +27,7 @@ import { LED, type LayoutInput } from '../input/input.ts';
 import { NONE, type Places } from '../input/sets.ts';
 import type { Targets } from '../rules/targets.ts';
 import type { Stage } from '../stage.ts';
-import { Leaderships, lowersOnlyBusiest } from './leaderships.ts';
+import { Leaderships } from './leaderships.ts';
 import { LoadBalancer } from './balancer.ts';
 import { aboveFairShare, toleranceToRatio, LoadTally, type LoadRatios } from './ratios.ts';
 import { loadConflicts } from './texts.ts';
@@ -130,8 +130,7 @@ function isAboutAsBalanced(
   limit: number,
 ): boolean {
   const carried = carriedUnder(cluster, leader);
-  const rows = found.brokers.flatMap(({ load, bound, fairShare }, b) => {
-    const share = lowersOnlyBusiest(cluster) ? bound : fairShare;
+  const rows = found.brokers.flatMap(({ load, bound, fairShare: share }, b) => {
     if (share === null) return [];
     return { has: carried[b]! / bound!, may: (limit * (load <= limit * share ? share : load)) / bound! };
   });

@@ -1,10 +1,7 @@
 import type { Broker } from './broker.ts';
 import type { Policy } from '../policy.ts';
 
-/**
- * The labels in which a worker states its traits. A node of an older release simply ignores a label that it
- * does not know.
- */
+/** The labels in which a worker states its traits. A node ignores a label that it does not know. */
 const LABELS = {
   release: 'evenkeel/release',
   handOverMs: 'evenkeel/hand-over-ms',

@@ -54,7 +54,7 @@ export interface StuckSaves {
 export interface WorkerKeyLoads {
   readonly broker: string;
   readonly resource: string;
-  /** When the last successful load ended, if one has. It is a list because nodes of 0.7.0 read it as one. */
+  /** When the last successful load ended, if one has. The protocol sends it as a list. */
   readonly loadedAtMs: readonly number[];
   /** Present if the worker has a `check`. */
   readonly check?: {
@@ -72,11 +72,11 @@ export interface WorkerKeyLoads {
     readonly error: string;
     /** How many keys of the worker's present shards have failed since the last success. */
     readonly keys: number;
-    /** The highest that `keys` has been, until the first success. Workers before 0.8.0 do not say. */
+    /** The highest that `keys` has been, until the first success. */
     readonly mostKeys?: number;
     /** When the first of those loads began. */
     readonly firstAtMs: number;
-    /** Whether a caller is known to have suffered since the last success. Workers of 0.6.0 do not say. */
+    /** Whether a caller is known to have suffered since the last success. */
     readonly failsCallers?: boolean;
   };
 }

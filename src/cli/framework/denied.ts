@@ -16,12 +16,9 @@ export function unlessDenied(error: unknown): null {
  * would think that the change was refused.
  */
 export async function checkMayWait(client: AdminClient): Promise<void> {
-  const caller = await client.call('security.whoami', { consistency: 'local' }).catch((error: unknown) => {
-    // A node of 0.1.0 lacks this method, and a broker's role may not call it. The check is skipped then, and
-    // the command itself reports any denial.
-    if (error instanceof EvenkeelError && error.code === 'unknown_method') return null;
-    return unlessDenied(error);
-  });
+  // A broker's role may not call this method. The check is skipped then, and the command itself reports any
+  // denial.
+  const caller = await client.call('security.whoami', { consistency: 'local' }).catch(unlessDenied);
   if (caller?.scope === undefined) return;
   throw new EvenkeelError(
     'permission_denied',

@@ -107,23 +107,16 @@ export class AdminWatch {
     }
   }
 
-  async #request(link: RpcLink): Promise<AdminAnswer> {
+  #request(link: RpcLink): Promise<AdminAnswer> {
     const { history } = this.#options;
     const fromRevision = this.#fromRevision;
     const stamp = this.#stamp;
-    const params = { ...(fromRevision !== undefined && { fromRevision }), ...(history && { history }) };
-    try {
-      return await link.request(
-        'watch',
-        { ...params, ...(stamp !== undefined && { stamp }) },
-        ANSWER_TIMEOUT_MS,
-      );
-    } catch (error) {
-      // A node of an older release refuses the `stamp` parameter, so the request is repeated without it.
-      const isUnknown = error instanceof EvenkeelError && error.code === 'invalid_argument';
-      if (stamp === undefined || !isUnknown) throw error;
-      return link.request('watch', params, ANSWER_TIMEOUT_MS);
-    }
+    const params = {
+      ...(fromRevision !== undefined && { fromRevision }),
+      ...(history && { history }),
+      ...(stamp !== undefined && { stamp }),
+    };
+    return link.request('watch', params, ANSWER_TIMEOUT_MS);
   }
 
   #reach(revision: number, stamp: unknown): void {

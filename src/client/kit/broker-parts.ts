@@ -169,10 +169,7 @@ export class BrokerParts {
   #warnOfUnfit(broker: string): void {
     if (this.#unfit.has(broker)) return;
     this.#unfit.add(broker);
-    this.#options.log.warn(
-      { broker },
-      'a broker cannot copy trimmed logs: it needs release 0.5.0, and a storage with trim',
-    );
+    this.#options.log.warn({ broker }, 'a broker cannot copy trimmed logs: it needs a storage with trim');
   }
 
   #newClient(): BrokerClient {

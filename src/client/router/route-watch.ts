@@ -182,13 +182,9 @@ export class RouteWatch {
   }
 
   #gather(push: Extract<BrokerPush, { type: 'watch.snapshot' }>): void {
-    if (push.resources === undefined)
-      return this.#failed(
-        new EvenkeelError('upgrade_required', 'the release of this node serves no routers'),
-      );
     const state = this.#state.name === 'loading' ? this.#state : loading(this.#loaded?.resources ?? []);
     const { resources, routes } = state;
-    for (const resource of push.resources) routes.apply({ kind: 'resource', resource });
+    for (const resource of push.resources ?? []) routes.apply({ kind: 'resource', resource });
     for (const broker of push.brokers) routes.apply({ kind: 'broker', broker });
     for (const assignment of push.assignments) routes.apply({ kind: 'assignment', assignment });
     for (const run of push.runs ?? []) routes.addRun(run);

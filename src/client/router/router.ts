@@ -117,9 +117,7 @@ export async function connectRouter(options: RouterOptions = {}): Promise<Router
     listeners.add(() => {
       const [failure] = failures;
       if (watch.isLoaded) resolve();
-      // `upgrade_required` is retried, since during a rolling upgrade another node may have the newer
-      // release.
-      else if (failure?.retriable === false && failure.code !== 'upgrade_required') reject(failure);
+      else if (failure?.retriable === false) reject(failure);
     });
   });
   try {

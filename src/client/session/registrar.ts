@@ -326,17 +326,8 @@ export class Registrar {
     const { registration, store } = this.#options;
     if (store === undefined) return {};
     const fields = { broker: registration.id, storeId: store.storeId };
-    try {
-      const { starts } = await connection.request('lastStart', fields, REQUEST_TIMEOUT_MS);
-      return await store.count(starts);
-    } catch (error) {
-      if (!(error instanceof EvenkeelError) || error.code !== 'unknown_method') throw error;
-      // The error is fatal, since nodes of that release never share a cluster with newer ones.
-      throw this.#fatal(
-        'upgrade_required',
-        'the nodes run release 0.0.0, and this broker needs 0.1.0 or later: upgrade the nodes first (docs/archive/upgrades.md)',
-      );
-    }
+    const { starts } = await connection.request('lastStart', fields, REQUEST_TIMEOUT_MS);
+    return store.count(starts);
   }
 
   #fatal(code: 'wrong_cluster' | 'upgrade_required', message: string): EvenkeelError {

@@ -182,10 +182,7 @@ export class Shutdown {
     );
   }
 
-  /**
-   * Records the node's answer to `shutdown`. An older node omits `needed`, but it sends all brokers, so the
-   * worker can then judge by itself.
-   */
+  /** Records the node's answer to `shutdown`. */
   #note({ needed = false }: BrokerAnswers['shutdown']): void {
     this.#isSaidToBeNeeded &&= needed;
     this.#askAtMs = this.#clock.now() + this.#pauses.next();

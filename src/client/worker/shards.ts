@@ -382,12 +382,11 @@ export class WorkerShards<Name extends string, State> {
   }
 
   /**
-   * Returns the report on whether a shard's handler works, or `null` if the row already says the same. The
-   * field `release` is for clusters below version 4.
+   * Returns the report on whether a shard's handler works, or `null` if the row already says the same.
    */
   #verdictOn(row: WatchedAssignment): ShardReportMessage | null {
     const failing = this.#runners.get(row.shard)?.isFailing;
-    if (failing === true && !isFailing(row)) return { ...reportOf(row), failing, release: true };
+    if (failing === true && !isFailing(row)) return { ...reportOf(row), failing };
     // During a trial, a success is reported only once every resource has passed, since that report ends the
     // trial.
     const isNews =

@@ -1,4 +1,4 @@
-import { hasFeature, hasWorkerLabel } from '../../../placement/model/index.ts';
+import { hasWorkerLabel } from '../../../placement/model/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { StateView } from '../../state/index.ts';
 import type { HeartbeatAnswer, HeartbeatParams } from '../../node/index.ts';
@@ -84,7 +84,6 @@ function grantLease(
       'unavailable',
       'the Raft leader has yet to record the length of its leases; retry',
     );
-  const { reportMs } = leaderTerm.reports.loads;
   const { leaseMs, heartbeatMs } = leaderTerm.lease();
   const discardUnsaved = leaderTerm.reports.unsaved.takeDiscards(broker);
   return {
@@ -95,7 +94,7 @@ function grantLease(
     ...(session.term !== leaderTerm.term && { heartbeatMs, marginMs: timings.marginMs }),
     ...(leaderTerm.membersLeftBehind.length > 0 && { leftBehind: leaderTerm.membersLeftBehind }),
     term: leaderTerm.term,
-    ...(reportMs !== undefined && { loadReportMs: reportMs }),
+    loadReportMs: leaderTerm.reports.loads.reportMs,
     ...(checking && { checkAwaited: leaderTerm.reports.vitals.isCheckAwaited(broker, leaderTerm.nowMs()) }),
     ...leaderTerm.reports.links.answerTo(broker),
     ...(requests && { halted: leaderTerm.workers.isHalted(row) }),
@@ -104,6 +103,6 @@ function grantLease(
     ...(discardUnsaved && { discardUnsaved }),
     // A worker may have been revived after losing shards. So its lease counts only once it has seen the
     // revision of its own row, which is newer than those losses.
-    ...(hasWorkerLabel(row.labels) && hasFeature(state, 'revivals') && { leaseFromRevision: row.revision }),
+    ...(hasWorkerLabel(row.labels) && { leaseFromRevision: row.revision }),
   };
 }

@@ -1,7 +1,6 @@
 // A Raft leader that lacks CPU answers heartbeats late, so it grants longer leases and asks for fewer
 // heartbeats. Before it does, it writes to the log until when long leases may run. So every later leader
 // waits them out, and they end without another entry.
-import { hasFeature } from '../../../placement/model/index.ts';
 import type { CommandOf } from '../../command/index.ts';
 import type { StateView } from '../../state/index.ts';
 import { silenceUntilFreeMs, type BrokerTimings } from './timings.ts';
@@ -74,9 +73,9 @@ export function leaseAt(nowMs: number, timings: BrokerTimings, state: LeaseRecor
 export function longLeasesEntry(
   nowMs: number,
   timings: BrokerTimings,
-  state: LeaseRecord & Pick<StateView, 'clusterVersion'>,
+  state: LeaseRecord,
 ): CommandOf<'allowLongLeases'> | null {
   const neededMs = nowMs + longestSilenceUntilFreeMs(timings);
-  if (!hasFeature(state, 'longLeases') || state.longLeasesUntilMs >= neededMs) return null;
+  if (state.longLeasesUntilMs >= neededMs) return null;
   return { type: 'allowLongLeases', untilMs: Math.ceil(neededMs + RENEW_AFTER_LEASES * timings.leaseMs) };
 }

@@ -1,4 +1,3 @@
-import { hasFeature } from '../../../placement/model/index.ts';
 import type { StateView } from '../../state/index.ts';
 import type { Proposer } from '../upkeep/proposals.ts';
 import { freeAtMs, restoreWaitMs } from './long-leases.ts';
@@ -25,9 +24,9 @@ export class LongestLease {
     this.#beganAtMs = term.nowMs();
   }
 
-  /** Whether this leader may grant leases. Below cluster version 8 nothing is recorded, and the timings must be equal. */
+  /** Whether this leader may grant leases. */
   get isCovered(): boolean {
-    return this.#state.longestLeaseMs >= this.#ownMs || !hasFeature(this.#state, 'recordedLeases');
+    return this.#state.longestLeaseMs >= this.#ownMs;
   }
 
   /** Writes this leader's lease to the log. The promise resolves even if that fails, so ask `isCovered` afterwards. */

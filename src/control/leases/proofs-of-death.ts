@@ -1,7 +1,7 @@
 // The three proofs that a lease is over before its broker counts as silent: the process has announced its
 // death, its connection has closed and the lease has run out, or its successor has seen it end
 // (docs/internals/workers.md). None of these is a guess.
-import { hasDeparted, hasFeature, isServing, splitShard } from '../../../placement/model/index.ts';
+import { hasDeparted, isServing, splitShard } from '../../../placement/model/index.ts';
 import type { CommandOf } from '../../command/index.ts';
 import type { RegisterParams } from '../../node/index.ts';
 import { storeOf, type BrokerRow, type StateView } from '../../state/index.ts';
@@ -61,6 +61,6 @@ function isOutlived(state: StateView, liveness: Liveness, dead: BrokerRow): bool
  * sake of its non-exclusive shards, while its other shards wait for the lease.
  */
 function needsProof(state: StateView, row: BrokerRow): boolean {
-  if (!hasFeature(state, 'quickFailovers') || row.imported || hasDeparted(row)) return false;
+  if (row.imported || hasDeparted(row)) return false;
   return isServing(row) || (row.leaseOver !== true && state.copies.has(row.id));
 }

@@ -1,4 +1,3 @@
-import { hasFeature } from '../../../placement/model/index.ts';
 import type { HeartbeatParams } from '../../node/index.ts';
 import type { ControlOptions } from '../options.ts';
 import { UpkeepProposals, type Proposer } from '../upkeep/proposals.ts';
@@ -24,13 +23,9 @@ export class Stalls {
 
   note({ broker, stalledMs }: HeartbeatParams): void {
     if (stalledMs === undefined) return;
-    const { log, node } = this.#options;
+    const { log } = this.#options;
     log.info({ broker, stalledMs }, 'a stall has cost a broker its lease');
-    if (
-      hasFeature(node.state, 'quickFailovers') &&
-      !this.#proposals.has(broker) &&
-      this.#proposals.inFlight < MOST_IN_FLIGHT
-    )
+    if (!this.#proposals.has(broker) && this.#proposals.inFlight < MOST_IN_FLIGHT)
       this.#proposals.propose({ type: 'noteStall', broker, stalledMs }, { broker });
   }
 }

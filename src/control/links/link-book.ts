@@ -1,4 +1,4 @@
-import { compareStrings, hasFeature, isServing, type Reports } from '../../../placement/model/index.ts';
+import { compareStrings, isServing, type Reports } from '../../../placement/model/index.ts';
 import type { BrokenLink, HeartbeatAnswer, HeartbeatParams } from '../../node/index.ts';
 import { LINK_REPORTED_AFTER_MS, type LinksMessage } from '../../protocol/index.ts';
 import type { BrokerRow, StateView } from '../../state/index.ts';
@@ -138,7 +138,6 @@ export class LinkBook {
   }
 
   #listUnchecked(): string[] {
-    if (!hasFeature(this.#state, 'unreachableBrokers')) return [];
     const nowMs = this.#nowMs();
     const unchecked: string[] = [];
     for (const row of this.#state.brokers.values()) {
@@ -173,7 +172,6 @@ export class LinkBook {
     const failed = new Set([...lasting, ...failing.filter(isNew)].map(({ from, to }) => `${from}>${to}`));
     const checks = new Map<string, string[]>();
     const verdicts: Findings['verdicts'][number][] = [];
-    const isStored = hasFeature(this.#state, 'unreachableBrokers');
     for (const row of heard) {
       const { id, unreachable = false } = row;
       const reporter = this.#reporters.get(id)!;
@@ -187,7 +185,7 @@ export class LinkBook {
       const isCut =
         !isClear && checkers.length >= needed && checkers.every((from) => failed.has(`${from}>${id}`));
       if (isCut) reporter.isReached = false;
-      if (isStored && (unreachable ? isClear : isCut)) verdicts.push({ row, unreachable: !unreachable });
+      if (unreachable ? isClear : isCut) verdicts.push({ row, unreachable: !unreachable });
       reporter.isCleared = reporter.isReached || isClear;
     }
     const broken = failing.filter(

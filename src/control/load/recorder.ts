@@ -1,4 +1,3 @@
-import { hasFeature } from '../../../placement/model/features.ts';
 import { MAX_MEASURED_SHARDS, type Command, type MeasuredRow } from '../../command/index.ts';
 import type { Timer } from '../../platform/clock.ts';
 import { inSlices } from '../../platform/slices.ts';
@@ -50,15 +49,13 @@ export class LoadRecorder {
     this.#book = new LoadBook(this.#windowMs);
   }
 
-  /** How often brokers should report, ms; `undefined` while the cluster's version cannot store the values. */
-  get reportMs(): number | undefined {
-    const { node } = this.#options;
-    return !hasFeature(node.state, 'measures') ? undefined : reportIntervalMs(this.#windowMs);
+  /** How often brokers should report, ms. */
+  get reportMs(): number {
+    return reportIntervalMs(this.#windowMs);
   }
 
   /** Takes a broker's report of loads and sizes. Shards that the broker does not lead are ignored. */
   note(broker: string, loads: readonly LoadReportMessage[]): void {
-    if (this.reportMs === undefined) return;
     const { node, clock } = this.#options;
     const nowMs = clock.now();
     let isSuspected = false;

@@ -1,5 +1,5 @@
 import { namedResources } from '../../../placement/model/broker/workers.ts';
-import { hasFeature, shardKey } from '../../../placement/model/index.ts';
+import { shardKey } from '../../../placement/model/index.ts';
 import { COUNTS_PER_MS, evictionProblem, MAX_RAISED_EPOCH, type CommandOf } from '../../command/index.ts';
 import type { RegisterParams } from '../../node/index.ts';
 import type { StateView } from '../../state/index.ts';
@@ -26,8 +26,7 @@ export function riseAboveKnown(
   nowMs: number,
 ): CommandOf<'raiseEpochs'> | null {
   const { origin } = state;
-  if (origin.restore === undefined || lineage === origin.lineage || !hasFeature(state, 'epochControl'))
-    return null;
+  if (origin.restore === undefined || lineage === origin.lineage) return null;
   const { floor } = origin.restore;
   const most = isLimited ? floor + MOST_FOR_LIMITED : MAX_RAISED_EPOCH;
   const isBarred = evictionProblem(state.brokers.get(broker.id), nowMs) !== null;

@@ -1,4 +1,4 @@
-import { hasFeature, hasWorkerLabel } from '../../../placement/model/index.ts';
+import { hasWorkerLabel } from '../../../placement/model/index.ts';
 import {
   commandProblem,
   idProblem,
@@ -78,7 +78,7 @@ export class RefusedBrokers {
   }
 
   get #canStore(): boolean {
-    return hasFeature(this.#state, 'strandedStores') && strandedOf(this.#state).length < MAX_STRANDED_STORES;
+    return strandedOf(this.#state).length < MAX_STRANDED_STORES;
   }
 
   /** Whether the state already lists this refusal. A refusal from before a restore does not count. */

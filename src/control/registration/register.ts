@@ -1,4 +1,4 @@
-import { hasFeature, mayRevive } from '../../../placement/model/index.ts';
+import { mayRevive } from '../../../placement/model/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { storeOf, type BrokerRow, type StateView } from '../../state/index.ts';
 import type { InventoryParams, RegisterAnswer, RegisterParams } from '../../node/index.ts';
@@ -62,8 +62,8 @@ export async function register(
       type: 'registerBroker',
       broker,
       ...(state.origin.lineage === undefined && { lineage: leaderTerm.newLineage() }),
-      ...(hasFeature(state, 'failingWorkers') && describePredecessor(leaderTerm, state, broker)),
-      ...(params.trials === true && hasFeature(state, 'containment') && { trials: true }),
+      ...describePredecessor(leaderTerm, state, broker),
+      ...(params.trials === true && { trials: true }),
     },
     { onUnknown: (resolved) => leaderTerm.registrations.pending.add({ broker, before, resolved }) },
   );
@@ -171,9 +171,7 @@ function addressConflict(
 
 function isRevival(state: StateView, { broker, incarnation, revivable }: RegisterParams): boolean {
   const row = state.brokers.get(broker.id);
-  return (
-    revivable === true && row?.incarnation === incarnation && mayRevive(row) && hasFeature(state, 'revivals')
-  );
+  return revivable === true && row?.incarnation === incarnation && mayRevive(row);
 }
 
 async function revive(leaderTerm: LeaderTerm, state: StateView, params: RegisterParams): Promise<void> {
@@ -225,16 +223,12 @@ export async function inventory(
       'wrong_cluster',
       'this store is not from before a restore of this cluster: register instead',
     );
-  const comparison = hasFeature(state, 'evidence') && compareWithBackup(state, lineage, seen);
-  const resources = hasFeature(state, 'finalExclusivity')
-    ? part.resources
-    : part.resources.map(({ exclusive: _exclusive, ...resource }) => resource);
+  const comparison = compareWithBackup(state, lineage, seen);
   const { value } = await leaderTerm.propose({
     type: 'takeInventory',
     isEmpty: false,
     ...comparison,
     ...part,
-    resources,
   });
   leaderTerm.registrations.refused.forget(part.broker);
   return value as { readonly keep: readonly string[] };

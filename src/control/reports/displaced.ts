@@ -1,4 +1,4 @@
-import { hasFeature, splitShard } from '../../../placement/model/index.ts';
+import { splitShard } from '../../../placement/model/index.ts';
 import { ADOPTED } from '../../command/index.ts';
 import type { ParamsOf, SessionParams } from '../../node/index.ts';
 import { MAX_KEPT_SHARDS, type DiscardMessage, type KeptMessage } from '../../protocol/index.ts';
@@ -35,7 +35,6 @@ export async function noteReplaced(
   state: StateView,
   { broker, storeId, copies }: ParamsOf<'broker.replaced'>,
 ): Promise<{ readonly keep: readonly string[] }> {
-  if (!hasFeature(state, 'replacedStores')) return { keep: [] };
   const keep = await displacedAmong(leaderTerm, state, copies);
   if (keep.length === 0) return { keep };
   const before = strandedOf(state).find((each) => each.broker === broker && each.storeId === storeId)?.kept;
@@ -60,7 +59,7 @@ export async function noteKept(
 ): Promise<void> {
   const textOf = (value: KeptMessage | undefined): string =>
     JSON.stringify(canonicalValue(value?.copies ? value : null));
-  if (!hasFeature(state, 'evidence') || textOf(kept) === textOf(state.brokers.get(broker)?.kept)) return;
+  if (textOf(kept) === textOf(state.brokers.get(broker)?.kept)) return;
   await leaderTerm.propose({ type: 'setCondition', broker, incarnation, kept });
 }
 
@@ -89,8 +88,8 @@ function isDisplaced(state: StateView, copy: DiscardMessage): boolean {
   // A shard without a row was abandoned, and is not placed again yet.
   if (row === undefined) return true;
   const { resumed } = row;
-  // Below cluster version 4 rows have no `resumed`, so only the row's last decision reveals an adoption or a
-  // restore.
+  // A row that was stored below cluster version 4 has no `resumed`, so only its last decision reveals an
+  // adoption or a restore.
   if (resumed === undefined)
     return copy.cut === true && RESUMING_RULES.includes(row.decision?.rule ?? '') && lastEpoch < row.epoch;
   // A copy that has taken a record since the shard resumed was already compared with the new log.

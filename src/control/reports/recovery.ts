@@ -1,10 +1,4 @@
-import {
-  chooseNewest,
-  hasFeature,
-  isServing,
-  splitShard,
-  type LogPosition,
-} from '../../../placement/model/index.ts';
+import { chooseNewest, isServing, splitShard, type LogPosition } from '../../../placement/model/index.ts';
 import { awaitedBrokers, keepsRecords, MAX_INVENTORY_ITEMS, type CommandOf } from '../../command/index.ts';
 import type { CopyReportMessage } from '../../protocol/index.ts';
 import {
@@ -120,7 +114,7 @@ function choose(
     replicas,
     inSync,
     records: best.end,
-    ...(hasFeature(state, 'evidence') && { lastEpoch: best.lastEpoch }),
+    lastEpoch: best.lastEpoch,
   };
 }
 

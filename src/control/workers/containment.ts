@@ -1,9 +1,4 @@
-import {
-  hasFeature,
-  type Broker,
-  type BrokerRegistration,
-  type Reports,
-} from '../../../placement/model/index.ts';
+import { type Broker, type BrokerRegistration, type Reports } from '../../../placement/model/index.ts';
 import { servicesAmong, type ServiceRelease } from '../../../placement/service/index.ts';
 import type { BrokerRow, Change, StateView } from '../../state/index.ts';
 import type { Liveness } from '../leases/liveness.ts';
@@ -71,7 +66,6 @@ export class Containment {
    * crash; after one crash it fails over as usual.
    */
   forPlanner(): Pick<Reports, 'mayLeave' | 'suspects' | 'cannotLoad' | 'neverReached'> {
-    if (!this.#isOn) return {};
     const repeated = [...this.#suspects.values()].filter(({ crashes }) => crashes > 1);
     const cannotLoad = new Map<string, string[]>();
     for (const { resource, broker } of this.#keyLoadRuling.cannotLoad)
@@ -85,7 +79,7 @@ export class Containment {
   }
 
   isHalted(worker: Broker): boolean {
-    return this.#isOn && isHalted(worker, this.#halts);
+    return isHalted(worker, this.#halts);
   }
 
   /**
@@ -124,12 +118,12 @@ export class Containment {
       for (const each of [this.traffic, this.keyLoads]) each.forget(change.id);
     if (change.kind === 'removed') this.#suspects.delete(change.shard);
     const occasion = findOccasion(change);
-    if (occasion !== null && this.#isOn) this.#judge(occasion);
+    if (occasion !== null) this.#judge(occasion);
   }
 
   tick(): void {
     const nowMs = this.#term.nowMs();
-    if (!this.#isOn || nowMs < this.#dueAtMs) return;
+    if (nowMs < this.#dueAtMs) return;
     const unserved = [...this.#term.outages.unserved.list()];
     this.#dueAtMs = nowMs + unserved.length * PAUSE_PER_SHARD_MS;
     this.#judge({
@@ -141,10 +135,6 @@ export class Containment {
       stuckSaves: this.#term.reports.unsaved.listStuck(),
       isProposing: this.#proposals.isBusy,
     });
-  }
-
-  get #isOn(): boolean {
-    return hasFeature(this.#state, 'containment');
   }
 
   #judge(occasion: Occasion): void {

@@ -34,7 +34,7 @@ export function compareClocks(node: ControlNode, clocks: WallClocks, logger: Log
       const tookMs = own.now() - askedAtMs;
       if (tookMs <= MAX_ROUND_TRIP_MS) clocks.note(member, times, askedAtMs + tookMs / 2);
     } catch (error) {
-      // A member that is unreachable, or runs a release before 0.5.0, gives no reading.
+      // A member that is unreachable gives no reading.
       if (!(error instanceof EvenkeelError)) throw error;
     }
   };

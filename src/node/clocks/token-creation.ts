@@ -1,4 +1,3 @@
-import { hasFeature } from '../../../placement/model/features.ts';
 import { MAX_TOKENS, type CommandOf } from '../../command/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { ControlNode } from '../control-node.ts';
@@ -12,7 +11,7 @@ export function tokenCreation(
 ): Creation {
   const { state } = node;
   const { isConfirmed, wrong } = node.wallClocks();
-  const keepsExpired = hasFeature(state, 'confirmedTime') && !isConfirmed;
+  const keepsExpired = !isConfirmed;
   const wouldDelete = !keepsExpired || state.tokens.size >= MAX_TOKENS;
   if (wouldDelete && !isConfirmed && wrong.length > 0 && !token.bootstrap)
     throw new EvenkeelError(

@@ -1,4 +1,3 @@
-import { versionOf } from '../../../placement/model/features.ts';
 import {
   RaftError,
   type Configuration,
@@ -6,7 +5,6 @@ import {
   type RaftNode,
   type RaftStatus,
 } from '../../../raft/index.ts';
-import { versionRefusal } from '../../command/index.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { EvenkeelError, notFound } from '../../errors.ts';
 import { ownValue } from '../../platform/encoding/own-value.ts';
@@ -29,12 +27,6 @@ const EVENTS = {
 
 /** The most members of a group. Each further member slows every write. */
 export const MAX_GROUP_MEMBERS = 15;
-
-/**
- * The cluster version that lets a removed member return. Members of earlier versions refuse a removed id for
- * ever.
- */
-const RETURN = { version: versionOf('returningMembers'), what: 'the return of a removed member' };
 
 /** The policy `rejoinLost: auto` takes a member back after it has waited this long, ms. */
 export const REJOIN_AFTER_MS = 60_000;
@@ -153,17 +145,13 @@ async function changeMembers(parts: Parts, change: MemberChange, expiresAt: numb
 function decideChange(
   change: MemberChange,
   { configuration, progress, id: self }: RaftStatus,
-  { node, applicants, runsAt }: Parts,
+  { applicants, runsAt }: Parts,
 ): ConfigurationChange | null {
   const { id } = change;
   const { members, voters, removed } = configuration;
   const record = ownValue(members, id);
   const applicant = applicants().find((each) => each.id === id);
-  if (change.action === 'add') {
-    const refusal = removed.includes(id) ? versionRefusal(RETURN, node.state.clusterVersion) : null;
-    if (refusal !== null) throw refusal;
-    return planAddition(change, configuration, applicant);
-  }
+  if (change.action === 'add') return planAddition(change, configuration, applicant);
   if (record === undefined) {
     if (change.action === 'remove' && removed.includes(id)) return null;
     const known = Object.keys(members).sort().join(', ');

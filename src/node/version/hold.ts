@@ -1,7 +1,11 @@
 import { join } from 'node:path';
 import * as z from 'zod';
+import { hasReached, hasReachedFloor } from '../../../placement/model/features.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { Disk } from '../../platform/disk/disk.ts';
+import { CLUSTER_VERSIONS } from '../../version.ts';
+
+const FILE_NAME = 'version-hold.json';
 
 const holdSchema = z.object({
   /**
@@ -26,6 +30,25 @@ export function holdsAt(hold: Hold, version: number): boolean {
   return hold.held && hold.version === version;
 }
 
+/** Returns the highest version to which a hold lets a cluster rise. A hold that it has passed means nothing. */
+export function ceilingOf(hold: Omit<Hold, 'serial'>, clusterVersion: number): number {
+  return hold.held && !hasReached({ clusterVersion }, hold.version + 1) ? hold.version : Infinity;
+}
+
+/**
+ * Returns `upgrade_required` if a hold keeps the cluster below the floor, or else `null`. To rise in spite of
+ * the hold would take away the operator's way back to the earlier release.
+ */
+export function holdRefusal(hold: Omit<Hold, 'serial'>, clusterVersion: number): EvenkeelError | null {
+  if (hasReachedFloor({ clusterVersion: ceilingOf(hold, clusterVersion) })) return null;
+  return new EvenkeelError(
+    'upgrade_required',
+    `the cluster is held at version ${hold.version}, and this release needs version ${CLUSTER_VERSIONS.min}. ` +
+      `To go on, stop all nodes, delete ${FILE_NAME} from each data directory, and start them without ` +
+      '--hold-cluster-version; there is no way back after that. To stay, start the earlier release again',
+  );
+}
+
 /** Returns the later of two decisions. If they are simultaneous, a hold wins over a release. */
 export function laterHold(a: Hold, b: Hold): Hold {
   const order = b.version - a.version || b.serial - a.serial || Number(b.held) - Number(a.held);
@@ -41,7 +64,7 @@ export function nextHold(last: Hold, wanted: Omit<Hold, 'serial'>, wallMs: numbe
  * The latest hold that this member knows, in a file of its data directory.
  *
  * A hold is not in the log, because it is needed exactly while some members could not read it there. The version rises
- * only after every member has been asked, so one member that knows the hold is enough.
+ * above the floor only after every member has been asked, so one member that knows the hold is enough.
  */
 export class HoldFile {
   readonly #disk: Disk;
@@ -51,7 +74,7 @@ export class HoldFile {
 
   private constructor(disk: Disk, directory: string) {
     this.#disk = disk;
-    this.#path = join(directory, 'version-hold.json');
+    this.#path = join(directory, FILE_NAME);
   }
 
   /** @throws EvenkeelError `corrupt` */
@@ -64,10 +87,6 @@ export class HoldFile {
 
   get hold(): Hold {
     return this.#hold;
-  }
-
-  async holdAt(version: number, wallMs: number): Promise<void> {
-    await this.merge(nextHold(this.#hold, { version, held: true }, wallMs));
   }
 
   /** Keeps the later of the given hold and the known one. Resolves with that hold once it is synced. */

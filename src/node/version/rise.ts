@@ -1,13 +1,12 @@
-import { hasFeature, hasReached } from '../../../placement/model/features.ts';
+import { hasReached, hasReachedFloor } from '../../../placement/model/features.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { Backoff } from '../../platform/backoff.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logging/logger.ts';
 import { unawaited } from '../../platform/unawaited.ts';
-import { hasNarrowEpochs, type StateView } from '../../state/index.ts';
 import { CLUSTER_VERSIONS } from '../../version.ts';
-import type { ControlNode } from '../control-node.ts';
-import { holdsAt, type HoldFile } from './hold.ts';
+import type { LocalNode } from '../local-node.ts';
+import { ceilingOf, holdRefusal, type HoldFile } from './hold.ts';
 import { commonVersion, surveyVersions } from './survey.ts';
 
 /** The pauses between two surveys. They start short again with each new leader. */
@@ -16,82 +15,77 @@ const SURVEY_TIMEOUT_MS = 1_000;
 const WRITE_DEADLINE_MS = 10_000;
 
 interface Parts {
-  readonly node: ControlNode;
+  readonly node: LocalNode;
   readonly holds: HoldFile;
   readonly clock: Clock;
   readonly logger: Logger;
-}
-
-interface VersionRise {
-  /** Resolves once the version has risen, or a survey that began after the call has found that it cannot. */
-  readonly tried: () => Promise<void>;
-  readonly stop: () => void;
+  /** Called on the leader if a member has told it of a hold below the floor. */
+  readonly onHeld: (refusal: EvenkeelError) => void;
 }
 
 /**
- * Surveys the members for as long as the cluster is below this release's version. That spreads a hold to all of them.
- * The leader raises the version once every member can follow and none knows a hold.
+ * Surveys the members for as long as the cluster is below this release's version. That spreads a hold to all
+ * of them. The leader raises the version to the floor at once, and further when every member can follow and
+ * none knows a hold.
+ *
+ * @returns A function that stops it.
  */
-export function raiseWhenPossible(parts: Parts): VersionRise {
+export function raiseWhenPossible(parts: Parts): () => void {
   const { node, clock } = parts;
   const backoff = new Backoff(BACKOFF);
   let timer: Timer | null = null;
-  let surveying: Promise<void> | null = null;
+  let isSurveying = false;
   let isStopped = false;
   const cancel = (): void => {
     if (timer !== null) clock.clearTimeout(timer);
   };
   const survey = async (): Promise<void> => {
+    if (isStopped) return;
+    // A rise whose proposal timed out may have been applied since the last survey.
+    node.noticeRise();
+    if (isSurveying || hasReached(node.state, CLUSTER_VERSIONS.max)) return;
     cancel();
+    isSurveying = true;
     try {
       await surveyAndRaise(parts);
     } catch (error) {
       // A failure is ignored, since the next survey tries again.
       if (!(error instanceof EvenkeelError)) throw error;
     } finally {
-      surveying = null;
+      isSurveying = false;
     }
-    if (!isStopped) timer = clock.setTimeout(() => unawaited(surveyIfNeeded()), backoff.next());
+    if (!isStopped) timer = clock.setTimeout(() => unawaited(survey()), backoff.next());
   };
-  const surveyIfNeeded = async (): Promise<void> => {
-    if (!isStopped && !hasReached(node.state, CLUSTER_VERSIONS.max)) await (surveying ??= survey());
-  };
-  const unsubscribe = node.onLeadership(({ established }) => {
-    if (!established) return;
+  const unsubscribe = node.onLeadership(({ leaderId }) => {
+    if (leaderId !== node.nodeId) return;
     backoff.reset();
-    unawaited(surveyIfNeeded());
+    unawaited(survey());
   });
-  unawaited(surveyIfNeeded());
-  return {
-    async tried() {
-      await surveying;
-      await surveyIfNeeded();
-    },
-    stop() {
-      isStopped = true;
-      unsubscribe();
-      cancel();
-    },
+  unawaited(survey());
+  return () => {
+    isStopped = true;
+    unsubscribe();
+    cancel();
   };
 }
 
-async function surveyAndRaise({ node, holds, logger }: Parts): Promise<void> {
-  const { established, term, leaderId } = node.leadership();
+async function surveyAndRaise({ node, holds, logger, onHeld }: Parts): Promise<void> {
+  const { term, leaderId } = node.leadership();
   if (leaderId === null) return;
   const survey = await surveyVersions(node, SURVEY_TIMEOUT_MS, holds.hold);
   const hold = await holds.merge(survey.hold);
+  if (leaderId !== node.nodeId) return;
+  // An earlier leader's rise may still wait in the log.
+  await node.readBarrier(WRITE_DEADLINE_MS);
   const from = node.state.clusterVersion;
-  const to = commonVersion(survey);
-  if (!established || to === null || to <= from || holdsAt(hold, from)) return;
-  if (wouldWidenEpochs(node.state, to)) return;
+  const refusal = hasReachedFloor(node.state) ? null : holdRefusal(hold, from);
+  if (refusal !== null) return onHeld(refusal);
   const asked = new Set(survey.members.map(({ id }) => id));
-  if (node.raftStatus().members.some(({ id }) => !asked.has(id))) return;
+  const hasAskedAll = node.raftStatus().members.every(({ id }) => asked.has(id));
+  const possible = (hasAskedAll ? commonVersion(survey) : null) ?? CLUSTER_VERSIONS.min;
+  const to = Math.min(possible, ceilingOf(hold, from));
+  if (to <= from) return;
   await node.propose({ type: 'raiseVersion', to }, { deadlineMs: WRITE_DEADLINE_MS, inTerm: term });
   logger.info({ from, to }, 'raised the cluster version');
-}
-
-/** Whether rising to this version would switch to larger epochs before an operator has agreed to them. */
-export function wouldWidenEpochs(state: StateView, clusterVersion: number): boolean {
-  const risen = { clusterVersion };
-  return hasNarrowEpochs(state) && hasFeature(risen, 'clockEpochs') && !hasFeature(risen, 'epochControl');
+  node.noticeRise();
 }

@@ -1,8 +1,6 @@
-import { FIRST_CLUSTER_VERSION } from '../../../placement/model/features.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { CLUSTER_VERSIONS, rangeText, VERSION, type VersionRange } from '../../version.ts';
 import type { ControlNode } from '../control-node.ts';
-import type { Statement } from '../services.ts';
 import { laterHold, NEVER_HELD, type Hold, type HoldFile } from './hold.ts';
 
 /** A member with its release and its range of cluster versions. Both are `null` if it has not answered. */
@@ -40,7 +38,7 @@ export async function surveyVersions(
   const answers = await Promise.all(
     node.raftStatus().members.map(async ({ id }) => {
       try {
-        return { id, ...(await ask(node, id, hold, timeoutMs)) };
+        return { id, ...(await node.askMember(id, 'node.version', { hold }, timeoutMs)) };
       } catch (error) {
         if (!(error instanceof EvenkeelError)) throw error;
         return { id, release: null, speaks: null, hold: NEVER_HELD };
@@ -53,23 +51,10 @@ export async function surveyVersions(
   };
 }
 
-async function ask(node: ControlNode, id: string, hold: Hold, timeoutMs: number): Promise<Statement> {
-  try {
-    return await node.askMember(id, 'node.version', { hold }, timeoutMs);
-  } catch (error) {
-    if (!(error instanceof EvenkeelError) || error.code !== 'unknown_method') throw error;
-    // `node.status` tells an old member from one that is still starting, since the latter does not serve it
-    // either.
-    const { version } = await node.askMember(id, 'node.status', {}, timeoutMs);
-    const speaks = { min: FIRST_CLUSTER_VERSION, max: FIRST_CLUSTER_VERSION };
-    return { release: version, speaks, hold: NEVER_HELD };
-  }
-}
-
 /** Returns the highest version that every member speaks; null if one has not answered. */
 export function commonVersion({ members }: Survey): number | null {
-  if (members.length === 0 || members.some(({ speaks }) => speaks === null)) return null;
-  return Math.min(...members.map(({ speaks }) => speaks?.max ?? FIRST_CLUSTER_VERSION));
+  const highest = members.flatMap(({ speaks }) => speaks?.max ?? []);
+  return highest.length === 0 || highest.length < members.length ? null : Math.min(...highest);
 }
 
 /** Returns, for people, which members keep the cluster from rising above a version. */

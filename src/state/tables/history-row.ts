@@ -74,7 +74,7 @@ export const HISTORY_EVENTS = [
   'omitted',
 ] as const;
 
-/** The events that release 0.3.0 does not know, with the cluster version that brought each. */
+/** The events that came with a later cluster version than the history itself. */
 export const ADDED_EVENTS = {
   broker_refused: versionOf('strandedStores'),
   records_dismissed: versionOf('strandedStores'),

@@ -1,4 +1,3 @@
-import { hasFeature } from '../../../placement/model/features.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { ControlNode, HeartbeatAnswer, HeartbeatParams } from '../../node/index.ts';
 import type { Clock } from '../../platform/clock.ts';
@@ -34,14 +33,14 @@ interface Waiting extends PlainHeartbeat {
  * because a lease counts from the moment when the broker sent the heartbeat.
  */
 export class HeartbeatGatherer {
-  readonly #node: Pick<ControlNode, 'askLeader' | 'state'>;
+  readonly #node: Pick<ControlNode, 'askLeader'>;
   readonly #clock: Clock;
   readonly #deadlineMs: number;
   readonly #timer: ResettableTimer;
   #waiting: Waiting[] = [];
   #calledAtMs = -Infinity;
 
-  constructor(node: Pick<ControlNode, 'askLeader' | 'state'>, clock: Clock, deadlineMs: number) {
+  constructor(node: Pick<ControlNode, 'askLeader'>, clock: Clock, deadlineMs: number) {
     this.#node = node;
     this.#clock = clock;
     this.#deadlineMs = deadlineMs;
@@ -50,7 +49,6 @@ export class HeartbeatGatherer {
 
   /** Sends a heartbeat, alone or in a batch. The result is the same in both cases. */
   send(heartbeat: PlainHeartbeat): Promise<HeartbeatAnswer> {
-    if (!hasFeature(this.#node.state, 'gatheredHeartbeats')) return this.#sendAlone(heartbeat);
     return new Promise((resolve, reject) => {
       this.#waiting.push({ resolve, reject, ...heartbeat });
       const waitMs = this.#calledAtMs + heartbeat.heartbeatMs / CALLS_PER_HEARTBEAT - this.#clock.now();

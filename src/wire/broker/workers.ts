@@ -1,6 +1,6 @@
 import { hasWorkerLabel, namedResources } from '../../../placement/model/broker/workers.ts';
-import { delaysShutdown, versionOf, type BrokerRegistration } from '../../../placement/model/index.ts';
-import { parseResource, quote, SHARD_COUNT_ADVICE, versionRefusal } from '../../command/index.ts';
+import { delaysShutdown, type BrokerRegistration } from '../../../placement/model/index.ts';
+import { parseResource, quote, SHARD_COUNT_ADVICE } from '../../command/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { ControlNode } from '../../node/index.ts';
 import { rowsWithCopyOn, type StateView } from '../../state/index.ts';
@@ -17,9 +17,7 @@ const WAIT_MS = 5_000;
 export async function checkWorker(node: ControlNode, { labels }: BrokerRegistration): Promise<void> {
   if (!hasWorkerLabel(labels)) return;
   await node.readBarrier(WAIT_MS);
-  const { clusterVersion, resources } = node.state;
-  const tooEarly = versionRefusal({ version: versionOf('workers'), what: 'a worker' }, clusterVersion);
-  if (tooEarly !== null) throw tooEarly;
+  const { resources } = node.state;
   const missing: string[] = [];
   for (const { resource: key, shards } of namedResources(labels)) {
     if (parseResource(key) === null || !key.includes(':')) {

@@ -2,20 +2,14 @@
 // file.
 import { mkdir, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import {
-  continues,
-  decodeKnownPart,
-  readDescent,
-  isRestoredFrom,
-  type Descent,
-} from '../../../backup/index.ts';
+import { continues, decodeBackup, readDescent, isRestoredFrom, type Descent } from '../../../backup/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { codeOf } from '../../../platform/disk/errors.ts';
 import { writeWholeFile } from '../../../platform/disk/whole-file.ts';
 
 const BACKUP = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z\.backup$/;
-/** Matches the temporary files that a killed run leaves behind. The Helm chart of 0.2.0 wrote to `.new`. */
-const LEFTOVER = /^\d{8}T\d{6}Z\.backup(?:\.new|(?:\.new)?\.[\da-f]{8}\.tmp)$/;
+/** Matches the temporary files that a killed run leaves behind. */
+const LEFTOVER = /^\d{8}T\d{6}Z\.backup\.[\da-f]{8}\.tmp$/;
 
 interface Rotation {
   readonly folder: string;
@@ -38,7 +32,7 @@ export async function storeInRotation(
   file: Buffer,
   { folder, keep, mode, nowMs, onSpared }: Rotation,
 ): Promise<string> {
-  const { header, state } = decodeKnownPart(file, 'the new backup');
+  const { header, state } = decodeBackup(file, 'the new backup');
   const descent = readDescent(state);
   const names = await namesIn(folder);
   const backups = names.filter((each) => BACKUP.test(each));
@@ -97,7 +91,7 @@ export async function* replacing(
     seen.push(part);
     yield part;
   }
-  const descent = readDescent(decodeKnownPart(Buffer.concat(seen), 'the new backup').state);
+  const descent = readDescent(decodeBackup(Buffer.concat(seen), 'the new backup').state);
   if (!continues(descent, before)) throw ofAnotherHistory(path, descent, before);
 }
 
@@ -150,7 +144,7 @@ async function descentIn(path: string): Promise<Descent | null> {
     );
   });
   try {
-    return readDescent(decodeKnownPart(file, path).state);
+    return readDescent(decodeBackup(file, path).state);
   } catch (error) {
     if (error instanceof EvenkeelError && error.code === 'newer_format') throw error;
     return null;

@@ -14,9 +14,10 @@ export interface Source {
 
 export async function fromCluster(client: AdminClient, isLocal: boolean): Promise<Source> {
   const { checkedParts } = await import('../../../backup/index.ts');
-  const { member, backupId, revision, willConfirm } = await begin(client, isLocal).catch(
-    suggestLocal(isLocal),
-  );
+  const consistency = isLocal ? 'local' : 'linearizable';
+  const { member, backupId, revision } = await client
+    .call('backup.begin', { consistency, willConfirm: true })
+    .catch(suggestLocal(isLocal));
   const backup = { member, backupId, consistency: 'local' } as const;
   async function* chunks(): AsyncGenerator<Uint8Array, void> {
     for (let chunk = 0; ; chunk++) {
@@ -26,23 +27,9 @@ export async function fromCluster(client: AdminClient, isLocal: boolean): Promis
     }
   }
   const confirm = async (): Promise<void> => {
-    if (willConfirm) await client.call('backup.confirm', backup);
+    await client.call('backup.confirm', backup);
   };
   return { member, revision, parts: checkedParts(chunks()), confirm };
-}
-
-async function begin(
-  client: AdminClient,
-  isLocal: boolean,
-): Promise<{ member: string; backupId: number; revision: number; willConfirm: boolean }> {
-  const consistency = isLocal ? 'local' : 'linearizable';
-  try {
-    return { ...(await client.call('backup.begin', { consistency, willConfirm: true })), willConfirm: true };
-  } catch (error) {
-    // A node of 0.2.0 refuses `willConfirm`, so the call is repeated without it.
-    if (!(error instanceof EvenkeelError) || error.code !== 'invalid_argument') throw error;
-    return { ...(await client.call('backup.begin', { consistency })), willConfirm: false };
-  }
 }
 
 export async function fromDirectory(directory: string, environment: CliEnvironment): Promise<Source> {

@@ -107,29 +107,13 @@ async function beginMaintenance(session: Session, id: string, options: ModeOptio
   if (options.wait === true) return waitUntilReadyToStop(session, id);
   // A failed check is ignored, since the mode has already begun and the command has succeeded.
   const obstacles = ledAlone.count > 0 ? [] : await obstaclesTo(session, id).catch(() => []);
-  if (obstacles === null) warnUnchecked(session, id);
-  for (const { detail } of obstacles ?? []) environment.note(`warning: do not stop ${id} yet: ${detail}\n`);
+  for (const { detail } of obstacles) environment.note(`warning: do not stop ${id} yet: ${detail}\n`);
   await warnOfPauses(session);
 }
 
-/**
- * Returns what keeps the broker from stopping, or `null` if no node has that method yet, as at the start of
- * an upgrade.
- */
-async function obstaclesTo({ client }: Session, id: string): Promise<Obstacles | null> {
-  try {
-    return (await client.call('broker.canStop', { id })).obstacles;
-  } catch (error) {
-    if (error instanceof EvenkeelError && error.code === 'unknown_method') return null;
-    throw error;
-  }
-}
-
-function warnUnchecked({ environment }: Session, id: string): void {
-  environment.note(
-    `warning: only nodes of release 0.2.0 or later check whether a shard needs the copy on ${id}: ` +
-      'make sure that `evenkeel shard list --unhealthy` lists nothing before you stop it\n',
-  );
+/** Returns what keeps the broker from stopping. */
+async function obstaclesTo({ client }: Session, id: string): Promise<Obstacles> {
+  return (await client.call('broker.canStop', { id })).obstacles;
 }
 
 function waitUntilCordoned(session: Session, id: string): Promise<void> {
@@ -145,15 +129,11 @@ function waitUntilCordoned(session: Session, id: string): Promise<void> {
 
 function waitUntilReadyToStop(session: Session, id: string): Promise<void> {
   let obstacles: Obstacles = [];
-  let hasWarned = false;
   return waitUntil(session, {
     until: `${id} leads nothing and can stop`,
     async check() {
       const { broker, arriving, leaving, text } = await pollBroker(session, id, 'maintenance');
-      const found = await obstaclesTo(session, id);
-      if (found === null && !hasWarned) warnUnchecked(session, id);
-      hasWarned ||= found === null;
-      obstacles = found ?? [];
+      obstacles = await obstaclesTo(session, id);
       // Permanent obstacles end the wait only after the broker has handed over all that it can.
       if (leaving === 0 && broker.leaders <= broker.ledAlone.count)
         refuseIfPermanent(obstacles, `${id} stays in maintenance, but cannot stop`);

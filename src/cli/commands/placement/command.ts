@@ -29,7 +29,6 @@ export function definePlacement(noun: CliCommand, environment: CliEnvironment): 
       .example('placement levels --watch', 'placement levels --by load'),
     environment,
     async ({ client }, { by }: { by?: 'count' | 'load' }) => {
-      // The parameter is sent only for load, since a node of an earlier release refuses it.
       const levels = await client.call('placement.levels', by === 'load' ? { by } : {});
       const text = (): string => (levels.load === undefined ? levelsText(levels) : loadText(levels.load));
       return withPause(client, { data: levels, text });
@@ -93,9 +92,7 @@ const ABSENT: ReadonlySet<string> = new Set(['down', 'left', 'drained']);
 
 /** Returns the actual spreads, and then those without the brokers that should have no share. */
 function spreadLines(levels: Levels): string[] {
-  // A node of an earlier release sends neither `actual` nor `leftOut`.
-  const actual = levels.actual ?? levels;
-  const leftOut = levels.leftOut ?? [];
+  const { actual, leftOut } = levels;
   const resources = Object.keys(levels.leaders).length;
   const named = (rows: readonly LeftOut[]): string =>
     rows

@@ -129,8 +129,7 @@ async function moveProgress({ client }: Session, started: AdminResult<'move.star
       const text = `${shard} to ${to}: ${catchUpText(catchUp)}`;
       return { done: false, text, left: catchUp.recordsLeft, hasTimeLeft: true };
     }
-    // The offsets are used in place of rates, which are not measured yet or unknown to a Raft leader before
-    // 0.5.0.
+    // The offsets are used in place of rates, which are not measured yet.
     const offsets = inSync.includes(to) ? null : (await client.call('shard.explain', { shard })).offsets;
     const end = offsets === null ? undefined : ownValue(offsets.followers, to);
     if (offsets === null || end === undefined) return { done: false, text: `${shard}: ${move.step}` };

@@ -123,8 +123,8 @@ function grouped(
   );
 }
 
-/** Returns a line for each change that is due later. A node of an earlier release reports none. */
-export function laterLines(later: readonly DueRow[] = []): string[] {
+/** Returns a line for each change that is due later. */
+export function laterLines(later: readonly DueRow[]): string[] {
   return later.map(({ inMs, detail }) => `due in ${durationText(inMs)}: ${detail}`);
 }
 

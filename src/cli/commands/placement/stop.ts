@@ -83,8 +83,6 @@ function untilStill(session: Session, scope: Scope): Promise<void> {
   return waitUntil(session, {
     until: 'the moves in flight have finished',
     async check() {
-      // A node of 0.7.0 may still start the moves of a pass that began before the pause. Its status waits for that pass.
-      await session.client.call('placement.status');
       const { items } = await session.client.call('move.list');
       moving = items
         .filter((move) => covering(move.shard, move) !== undefined)

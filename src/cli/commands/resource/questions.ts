@@ -21,8 +21,8 @@ interface Alteration {
 /**
  * Returns the confirmations for the changes that cannot be undone.
  *
- * @throws EvenkeelError `refused` if a resource is protected. That is checked here because nodes below
- * cluster version 5 do not.
+ * @throws EvenkeelError `refused` if a resource is protected. That is checked here so that nobody is asked to
+ * confirm what the nodes would refuse.
  */
 export function finalQuestions(changes: readonly Change[]): Question[] {
   const [protection] = alterations(changes).flatMap(({ before, after }) =>

@@ -83,9 +83,7 @@ export function defineShard(noun: CliCommand, environment: CliEnvironment): void
   addDiscard(noun, environment);
 }
 
-const KEPT_ASIDE =
-  'A broker that returns with more records keeps them aside until you delete them. One that is older than release 0.3.0 erases them ' +
-  'when it returns: upgrade it first, or copy its directory';
+const KEPT_ASIDE = 'A broker that returns with more records keeps them aside until you delete them';
 
 interface AdoptOptions {
   readonly from: string;

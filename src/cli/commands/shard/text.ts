@@ -9,10 +9,7 @@ import { currentLayoutLines } from '../placement/plan-text.ts';
 
 export type ShardList = Omit<AdminResult<'shard.list'>, 'next'>;
 
-/**
- * A row of the shard table. `found` is absent for a shard that is served, and in the answers of release
- * 0.3.0.
- */
+/** A row of the shard table. `found` is absent for a shard that is served. */
 type Row = Assignment & { readonly found: AdminResult<'shard.show'>['condition'] };
 
 const COLUMNS: readonly Column<Row>[] = [

@@ -9,9 +9,7 @@ export async function waitingReasons(
   concerns: (shard: string) => boolean,
 ): Promise<string[]> {
   const plan = await client.call('placement.plan');
-  const { waiting, unplaceable, paused } = plan;
-  // A node of an earlier release does not send `later`.
-  const later = plan.later ?? [];
+  const { waiting, unplaceable, paused, later } = plan;
   const rows = [...waiting, ...unplaceable].filter(({ shard }) => concerns(shard));
   const counts = new Map<string, number>();
   for (const { reason, detail } of rows) {

@@ -10,12 +10,8 @@ export interface FollowRequest extends Digests {
   readonly incarnation: number;
   readonly end: number;
   readonly lastEpoch: number;
-  /** The offset of the copy's first record. It is absent if the copy's storage or release cannot trim. */
+  /** The offset of the copy's first record. It is absent if the copy's storage cannot trim. */
   readonly start?: number | undefined;
-  /** The most records that the copy accepts in one message, if that is fewer than usual. */
-  readonly maxRecords?: number;
-  /** Whether the copy's release understands the message `acknowledged`. */
-  readonly readsAcknowledged?: boolean;
   /** The shared connection at which senders queue. Without one, records are sent at once. */
   readonly link?: Link;
   readonly send: SendToCopy;

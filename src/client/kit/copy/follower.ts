@@ -56,9 +56,7 @@ export class Follower {
   readonly #broker: string;
   readonly #leader: Leader;
   readonly #throttle: Throttle;
-  readonly #maxRecords: number;
   readonly #link: Link | undefined;
-  readonly #readsAcknowledged: boolean;
   readonly #expiry: ResettableTimer;
   /** Tracks how the copy catches up. It is `null` while the copy is in sync. */
   #catchUp: CatchUp | null;
@@ -96,18 +94,8 @@ export class Follower {
   };
 
   constructor(request: FollowRequest, leader: Leader) {
-    const {
-      broker,
-      incarnation,
-      send,
-      end,
-      link,
-      maxRecords = Infinity,
-      readsAcknowledged = false,
-    } = request;
+    const { broker, incarnation, send, end, link } = request;
     this.#link = link;
-    this.#readsAcknowledged = readsAcknowledged;
-    this.#maxRecords = maxRecords;
     this.#expiry = new ResettableTimer(leader.clock);
     this.incarnation = incarnation;
     this.#broker = broker;
@@ -218,7 +206,7 @@ export class Follower {
    */
   shareAcknowledged(): void {
     const end = Math.min(this.#leader.acknowledged(), this.#end);
-    if (!this.#readsAcknowledged || this.#underWay !== null || end <= this.#toldAcknowledged) return;
+    if (this.#underWay !== null || end <= this.#toldAcknowledged) return;
     this.#toldAcknowledged = end;
     const { shard, epoch } = this.#leader.currentRow();
     this.#send?.({ type: 'acknowledged', shard, epoch, end });
@@ -237,7 +225,7 @@ export class Follower {
     const bytes = isFree ? allowed.bytes : this.#reserve(allowed.bytes);
     if (bytes === 0) return;
     this.#underWay = { atMs: clock.now(), logEnd: log.end, isFree };
-    const records = Math.min(allowed.records, this.#maxRecords);
+    const { records } = allowed;
     const recent = this.#leader.recent(this.#end, records);
     if (recent !== null) this.#deliver(fitting(recent, bytes));
     else this.#read({ records, bytes }).catch(this.#leader.onFailure);

@@ -9,9 +9,8 @@ const OVERHEAD_BYTES = { message: 512, record: 16 };
 
 type Message = FollowMessage | LeadMessage;
 
-/** Sends the messages of all shards on one connection. Those of one turn share a frame, if the other side reads lists. */
+/** Sends the messages of all shards on one connection. Those of one turn share a frame. */
 export class Outbox {
-  readsLists = false;
   readonly #clock: Pick<Clock, 'defer'>;
   readonly #write: (frame: string | Uint8Array) => void;
   #waiting: Message[] = [];
@@ -23,7 +22,6 @@ export class Outbox {
   }
 
   readonly send = (message: Message): void => {
-    if (!this.readsLists) return this.#write(codec.encode(message));
     const bytes = sizeOf(message);
     if (this.#bytes + bytes > SHARED_FRAME_BYTES) this.#flush();
     if (this.#waiting.push(message) === 1) this.#clock.defer(this.#flush);

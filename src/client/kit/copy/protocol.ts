@@ -48,14 +48,10 @@ export type FollowMessage =
       readonly clusterId: string;
       readonly broker: string;
       readonly incarnation: number;
-      /** The broker that the follower means to reach. Any other closes the connection, from release 0.10.0 on. */
+      /** The broker that the follower means to reach. Any other closes the connection. */
       readonly to?: string;
-      /**
-       * The follower can read frames that hold a list of messages. Once it has received such a frame, it
-       * sends them too.
-       */
+      /** Without these two, a leader of release 0.10.0 sends neither lists nor the message `acknowledged`. */
       readonly lists?: true;
-      /** The follower understands the message `acknowledged`. */
       readonly acknowledged?: true;
     }
   /** Asks for all records from `end` on. `lastEpoch` is the epoch of the record before `end`; 0 if there is none. */
@@ -73,7 +69,7 @@ export type FollowMessage =
     } & Digests)
   /** The follower has every record below `end` on disk. */
   | { readonly type: 'ack'; readonly shard: string; readonly epoch: number; readonly end: number }
-  /** With `isFull`, the copy cannot store the records that it was sent. Leaders before 0.7.0 ignore that. */
+  /** With `isFull`, the copy cannot store the records that it was sent. */
   | { readonly type: 'unfollow'; readonly shard: string; readonly isFull?: true };
 
 /** From the leader to the follower. */
@@ -84,7 +80,7 @@ export type LeadMessage =
       readonly epoch: number;
       readonly from: number;
       readonly records: readonly (readonly [epoch: number, payload: Uint8Array])[];
-      /** The leader has acknowledged the records below this offset. Absent before release 0.4.0. */
+      /** The leader has acknowledged the records below this offset. */
       readonly acknowledged?: number;
     }
   /** The leader has acknowledged the records below `end`, and has no further ones to send. */

@@ -146,8 +146,8 @@ export class CopySink {
       return;
     }
     this.#connection = connection;
-    const outbox = (this.#outbox = new Outbox(this.#options.clock, (frame) => connection.send(frame)));
-    connection.onMessage = (frame) => this.#take(connection, outbox, frame);
+    this.#outbox = new Outbox(this.#options.clock, (frame) => connection.send(frame));
+    connection.onMessage = (frame) => this.#take(connection, frame);
     connection.onClose = () => {
       if (this.#connection !== connection) return;
       this.#connection = null;
@@ -200,12 +200,10 @@ export class CopySink {
     if (this.#connection !== null) this.#outbox?.send(message);
   }
 
-  #take(connection: Connection, outbox: Outbox, frame: string | Uint8Array): void {
+  #take(connection: Connection, frame: string | Uint8Array): void {
     let messages: LeadMessage[];
     try {
-      const decoded = codec.decode(frame);
-      outbox.readsLists = Array.isArray(decoded);
-      messages = [decoded].flat().map(readLead);
+      messages = [codec.decode(frame)].flat().map(readLead);
     } catch {
       connection.terminate();
       return;

@@ -6,7 +6,6 @@ import { Link } from './link.ts';
 import { Outbox } from './outbox.ts';
 import type { FollowMessage } from './protocol.ts';
 import type { LedShard } from '../led-shard.ts';
-import { MAX_RECORDS_PER_APPEND } from '../storage/sizes.ts';
 
 const codec = brokerCodec(MSGPACK_SUBPROTOCOL);
 /**
@@ -37,7 +36,6 @@ export class CopySource {
   readonly #following = new Set<string>();
   #broker: string | null = null;
   #incarnation = 0;
-  #readsAcknowledged = false;
   #isEnded = false;
 
   constructor(host: CopySourceHost, connection: Connection) {
@@ -70,8 +68,6 @@ export class CopySource {
 
   #handle(message: FollowMessage): void {
     if (message.type === 'hello') {
-      this.#outbox.readsLists = message.lists === true;
-      this.#readsAcknowledged = message.acknowledged === true;
       this.#greet(message);
       return;
     }
@@ -98,10 +94,6 @@ export class CopySource {
           incarnation: this.#incarnation,
           send: this.#outbox.send,
           link: this.#link,
-          readsAcknowledged: this.#readsAcknowledged,
-          // Followers before 0.5.0 pass a whole message to their storage, so they get no more records than
-          // one append may have.
-          maxRecords: this.#outbox.readsLists ? Infinity : MAX_RECORDS_PER_APPEND,
         });
         return;
       case 'ack':

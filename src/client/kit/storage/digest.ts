@@ -13,10 +13,10 @@ export interface Digests {
   /**
    * The hash of the last records and of the first record of the last epoch. If two leaders wrote at one
    * epoch, their logs differ at least in that first record. It is absent if some of those records are
-   * trimmed, and before release 0.4.0.
+   * trimmed.
    */
   readonly digest?: string | undefined;
-  /** The hash of the last records alone. It is absent before release 0.5.0. */
+  /** The hash of the last records alone. */
   readonly tail?: string | undefined;
 }
 

@@ -2,7 +2,6 @@
 import {
   countDown,
   hasFailingHandlers,
-  hasFeature,
   isFailing,
   isLive,
   isServing,
@@ -135,7 +134,7 @@ export function backOff(
     broker,
     incarnation,
     verdict: 'fails',
-    ...(hasFeature(state, 'backOff') && { forMs }),
+    forMs,
   };
 }
 

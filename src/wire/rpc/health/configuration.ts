@@ -46,7 +46,7 @@ export async function configurationChecks(node: ControlNode, timeoutMs: number):
   ];
 }
 
-/** Returns no answer for a member that cannot be reached, or runs an older release. */
+/** Returns no answer for a member that cannot be reached. */
 async function ask(node: ControlNode, member: string, timeoutMs: number): Promise<Answer[]> {
   try {
     return [{ member, ...answerSchema.parse(await node.askMember(member, 'node.settings', {}, timeoutMs)) }];

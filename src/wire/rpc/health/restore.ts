@@ -19,7 +19,7 @@ export function restoreChecks(state: StateView, mute: readonly string[] = []): F
   const absent = awaited.filter((id) => !mute.includes(id));
   const reasons = [
     ...(mute.length > 0
-      ? [`${firstOf(mute)} called without an inventory: upgrade each to release 0.2.0 or later`]
+      ? [`${firstOf(mute)} called without an inventory: each must send one (docs/spec/protocol.md)`]
       : []),
     ...(absent.length > 0 ? [absentText(absent)] : []),
   ];

@@ -68,10 +68,6 @@ const BLOCKED: Readonly<Record<string, string>> = {
 export const concernsSchema = z.object({
   nowMs: z.number(),
   blocked: z.object({ reasons: z.record(z.string(), counterSchema), example: z.string().nullable() }),
-  stuck: z.object({
-    count: counterSchema,
-    longest: z.object({ shard: z.string(), forMs: z.number() }).nullable(),
-  }),
   unheard: z.array(z.object({ broker: z.string(), forMs: z.number() })),
   leaseless: z.array(z.object({ broker: z.string(), forMs: z.number() })).exactOptional(),
   doubles: z

@@ -6,9 +6,7 @@ import type { Finding } from './table.ts';
 
 const MAX_NAMED = 5;
 const ADVICE = 'enlarge the disk, or delete records by a lower --max-shard-size or --keep-dropped';
-
-const fullAdvice = (broker: string): string =>
-  `A full broker hands its leaderships to copies in sync that have room. One of a release before 0.7.0 needs \`evenkeel broker maintenance ${broker} on --wait\` for that`;
+const FULL_ADVICE = 'A full broker hands its leaderships to copies in sync that have room';
 
 export function fullBrokers(vitals: readonly BrokerVitals[] = []): Set<string> {
   return new Set(vitals.flatMap(({ broker, diskSpace }) => (diskSpace === 'full' ? broker : [])));
@@ -26,8 +24,7 @@ export function spaceChecks(vitals: readonly BrokerVitals[] = []): Finding[] {
       ? `the disk of ${broker} is full, so it refuses appends`
       : `${broker} still takes appends, but is short of disk space, with ${bytesText(freeBytes)} left for new copies beyond its reserve and its --keep-free`,
   );
-  const full = short.find(({ diskSpace }) => diskSpace === 'full');
-  const advice = full === undefined ? ADVICE : `${ADVICE}. ${fullAdvice(full.broker)}`;
+  const advice = fullBrokers(short).size === 0 ? ADVICE : `${ADVICE}. ${FULL_ADVICE}`;
   return [
     {
       name: 'space',

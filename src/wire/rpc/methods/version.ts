@@ -7,7 +7,6 @@ import {
   nextHold,
   obstacles,
   surveyVersions,
-  wouldWidenEpochs,
   type Survey,
 } from '../../../node/index.ts';
 import { hasNarrowEpochs } from '../../../state/index.ts';
@@ -113,10 +112,6 @@ const raise = defineWrite({
     const found = await survey(context);
     const from = node.state.clusterVersion;
     const to = commonVersion(found) ?? from;
-    if (wouldWidenEpochs(node.state, to)) {
-      const why = `version ${to} would give epochs 15 digits; ${obstacles(found, to).join('; ')}`;
-      throw new EvenkeelError('refused', `the cluster stays at version ${from}: ${why}`);
-    }
     if (to > from) {
       await context.propose({ type: 'raiseVersion', to });
       await node.readBarrier(context.remainingMs());
