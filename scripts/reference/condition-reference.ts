@@ -1,5 +1,5 @@
 import { SHARD_CAUSES } from '../../placement/model/index.ts';
-import { FACTS } from '../../src/wire/rpc/health/facts.ts';
+import { FACTS } from '../../src/health/facts.ts';
 
 const code = (name: string): string => `\`${name}\``;
 

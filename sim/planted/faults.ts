@@ -500,7 +500,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     only: 'operatorMistakes',
     edits: [
       {
-        file: 'src/wire/rpc/health/history.ts',
+        file: 'src/health/history.ts',
         find: '...keptChecks(state)]',
         replace: '...keptChecks(state).slice(1)]',
       },

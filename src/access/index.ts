@@ -6,6 +6,7 @@ export type { Authorization } from './authorization.ts';
 export { covers, hasRole, LIMIT_SYNTAX, parseRights, viewLimitOf, type Reach } from './limited-role.ts';
 export { ANONYMOUS, type Principal, type Need } from './principal.ts';
 export { QUOTAS, type Quota, type ClientConnection } from './quota.ts';
+export { Scope } from './scope.ts';
 export { BYTES_PER_REQUEST } from './throttle.ts';
 export { mintToken } from './token.ts';
 export { prepareAccess, type PreparedAccess } from './prepare.ts';

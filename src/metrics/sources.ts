@@ -14,7 +14,8 @@ import {
   type RaftStatusView,
 } from '../node/index.ts';
 import { Conditions, countCauses, type CauseCount } from '../views/index.ts';
-import { failingChecks, type CheckName, type ListenerSettings } from '../wire/index.ts';
+import { failingChecks, type CheckName } from '../health/index.ts';
+import type { ListenerSettings } from '../wire/index.ts';
 import { placementFigures, type PlacementFigures } from './placement-figures.ts';
 
 /** How long a scrape waits for another member, ms. */

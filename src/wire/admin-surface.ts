@@ -7,7 +7,7 @@ import type { Demo } from './http/demo.ts';
 import type { NodeHealth } from './http/health.ts';
 import { createHttpHandler, type MetricsSource } from './http/server.ts';
 import { Caller } from './rpc/call.ts';
-import { serveNodeStatus } from './rpc/methods/cluster.ts';
+import { serveNodeStatus } from '../health/index.ts';
 import { RpcSockets } from './rpc/socket.ts';
 
 export interface AdminSurfaceOptions {

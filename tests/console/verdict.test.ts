@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { verdictOf } from '../../console/src/health/verdict.ts';
-import { fact } from '../../src/wire/rpc/health/facts.ts';
-import { asCheck, type Finding } from '../../src/wire/rpc/health/table.ts';
+import { fact } from '../../src/health/facts.ts';
+import { asCheck, type Finding } from '../../src/health/table.ts';
 
 const failed = (name: Finding['name'], more: Partial<Finding> = {}) =>
   asCheck({ name, ok: false, detail: 'why', ...more });

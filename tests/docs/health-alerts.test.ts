@@ -1,6 +1,6 @@
 // Pairs the checks of `cluster health` with the shipped alerts, through the table that operators read.
 import { expect, it } from 'vitest';
-import { CHECKS } from '../../src/wire/rpc/health/table.ts';
+import { CHECKS } from '../../src/health/table.ts';
 import { alertRules } from '../../scripts/reference/metric-reference.ts';
 import { readPage } from '../../scripts/reference/pages.ts';
 

@@ -1,4 +1,4 @@
-import { SCRAPED_CHECKS } from '../../wire/index.ts';
+import { SCRAPED_CHECKS } from '../../health/index.ts';
 import { gauge, type Metric } from '../metric.ts';
 
 export const HEALTH_METRICS: readonly Metric[] = [

@@ -8,7 +8,7 @@ import type { AnswerMemory } from './limits/answer-memory.ts';
 import type { Client } from './limits/call-slots.ts';
 import { Permit } from './limits/permit.ts';
 import type { Params, RpcContext, Subscriber } from './method.ts';
-import { Scope } from './scope.ts';
+import { Scope } from '../../access/index.ts';
 
 /**
  * A call's own requests to other nodes end this much before its deadline, so that their errors, which say more, arrive

@@ -7,7 +7,7 @@ import { parseRequestId, quote, type Command, type Proposed, type RequestRef } f
 import type { AnswerOf, ControlNode, LeaderServices, ParamsOf } from '../../node/index.ts';
 import { EvenkeelError, type ParamProblem } from '../../errors.ts';
 import type { OperatorRole } from '../../protocol/index.ts';
-import type { Scope } from './scope.ts';
+import type { Scope } from '../../access/index.ts';
 
 /** The deadline of a call that gives none, ms. */
 export const DEFAULT_DEADLINE_MS = 10_000;

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { createToken } from '../../../src/apply/token.ts';
 import { EXPIRED_TOKEN_KEPT_MS, MAX_TOKENS } from '../../../src/command/index.ts';
 import { ClusterState } from '../../../src/state/index.ts';
-import { tokenChecks } from '../../../src/wire/rpc/health/tokens.ts';
+import { tokenChecks } from '../../../src/health/tokens.ts';
 import { Harness, importOf } from './harness.ts';
 
 function create(name: string, change: object = {}) {

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { NEWEST_CLUSTER_VERSION } from '../../../placement/model/features.ts';
 import { continues, decodeBackup, readDescent, isRestoredFrom } from '../../../src/backup/index.ts';
 import { withRecords } from '../../../src/broker/index.ts';
-import { historyChecks } from '../../../src/wire/rpc/health/history.ts';
+import { historyChecks } from '../../../src/health/history.ts';
 import { resource } from '../../support/rows.ts';
 import { ServerWorld } from '../../support/worlds/server-world.ts';
 import { RestoredWorld } from './restored-world.ts';

@@ -3,9 +3,9 @@ import { restoredState } from '../../../src/apply/index.ts';
 import { decodeBackup, recoverDirectory, restoreDirectory } from '../../../src/backup/index.ts';
 import { undropCopies, withRecords } from '../../../src/broker/index.ts';
 import { joinCluster } from '../../../src/client/index.ts';
-import { historyChecks } from '../../../src/wire/rpc/health/history.ts';
-import { withRestoreWait } from '../../../src/wire/rpc/health/restore.ts';
-import { twinChecks } from '../../../src/wire/rpc/health/twins.ts';
+import { historyChecks } from '../../../src/health/history.ts';
+import { withRestoreWait } from '../../../src/health/restore.ts';
+import { twinChecks } from '../../../src/health/twins.ts';
 import { resource } from '../../support/rows.ts';
 import { RestoredWorld } from './restored-world.ts';
 

@@ -4,7 +4,7 @@ import { decodeBackup, recoverDirectory, restoreDirectory } from '../../../src/b
 import { longestSilenceUntilFreeMs } from '../../../src/control/leases/long-leases.ts';
 import { DEFAULT_BROKER_TIMINGS } from '../../../src/control/leases/timings.ts';
 import { Conditions } from '../../../src/views/index.ts';
-import { shardChecks } from '../../../src/wire/rpc/health/shards.ts';
+import { shardChecks } from '../../../src/health/shards.ts';
 import { checkWatchStart } from '../../../src/wire/watch-start.ts';
 import { positionAt } from '../../../src/state/index.ts';
 import { temporaryDirectory } from '../../support/data-directories.ts';

@@ -6,7 +6,7 @@ import {
 } from '../../../src/broker/index.ts';
 import type { Command } from '../../../src/command/index.ts';
 import { SILENT_LOGGER } from '../../../src/platform/logging/logger.ts';
-import { restoreChecks } from '../../../src/wire/rpc/health/restore.ts';
+import { restoreChecks } from '../../../src/health/restore.ts';
 import { resource } from '../../support/rows.ts';
 import { DataClient } from '../../support/worlds/data-client.ts';
 import type { ServerLife } from '../../support/worlds/server-life.ts';

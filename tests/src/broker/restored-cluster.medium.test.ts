@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { inspectBrokerDirectory, undropCopies } from '../../../src/broker/index.ts';
 import { exportCluster, recoverCluster } from '../../../src/cluster-file/index.ts';
 import { recordElections } from '../../../src/node/index.ts';
-import { historyChecks } from '../../../src/wire/rpc/health/history.ts';
+import { historyChecks } from '../../../src/health/history.ts';
 import { drained } from '../../support/drained.ts';
 import { LoadedWorld } from '../../support/worlds/loaded-world.ts';
 import type { LocalQuorum } from '../../support/fakes/local-control-plane.ts';

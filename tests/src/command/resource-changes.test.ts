@@ -12,7 +12,7 @@ import {
 } from '../../../src/command/index.ts';
 import { countRules } from '../../../src/views/index.ts';
 import { createSystemClock } from '../../../src/platform/clock.ts';
-import { rulesChecks } from '../../../src/wire/rpc/health/rules.ts';
+import { rulesChecks } from '../../../src/health/rules.ts';
 import { replicated } from '../../support/rows.ts';
 import { Harness } from '../apply/harness.ts';
 import { drained } from '../../support/drained.ts';

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { LAYOUT_PATIENCE_MS } from '../../../src/control/passes/interim-passes.ts';
 import { DEFAULT_BROKER_TIMINGS, InlinePlanner, type PlannerHost } from '../../../src/control/index.ts';
 import { Conditions } from '../../../src/views/index.ts';
-import { shardChecks } from '../../../src/wire/rpc/health/shards.ts';
+import { shardChecks } from '../../../src/health/shards.ts';
 import { BrokerWorld } from '../../support/worlds/broker-world.ts';
 import { RawBroker } from '../../support/clients/raw-broker.ts';
 import { resource } from '../../support/rows.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { verifies } from '../../../src/access/token.ts';
-import { historyChecks } from '../../../src/wire/rpc/health/history.ts';
+import { historyChecks } from '../../../src/health/history.ts';
 import { NODES, readFixture, releasesFrom, type RestoredFixture } from '../../support/fixtures.ts';
 import { agreed, expectRecords, expectRows, startBrokers, worldOf } from './fixture-world.ts';
 

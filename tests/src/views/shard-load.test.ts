@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { amountText, loadText } from '../../../src/cli/commands/placement/load-text.ts';
 import { sumShardLoad } from '../../../src/views/index.ts';
-import { loadChecks } from '../../../src/wire/rpc/health/load.ts';
+import { loadChecks } from '../../../src/health/load.ts';
 import { HandState } from '../../support/fakes/hand-state.ts';
 import { VirtualClock } from '../../support/fakes/virtual-clock.ts';
 

@@ -3,7 +3,7 @@ import { AUDIT_TAIL_LINES } from '../../../access/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { counterSchema } from '../schemas/common.ts';
 import { defineRead, type RpcContext } from '../method.ts';
-import { MEMBER_TIMEOUT_MS } from './cluster.ts';
+import { MEMBER_TIMEOUT_MS } from '../../../health/index.ts';
 
 const auditLine = z.object({
   time: z.string().describe("when the call ended, by the node's clock, in ISO 8601"),

@@ -13,13 +13,20 @@ import { EvenkeelError, notFound, noneNamed } from '../../../errors.ts';
 import type { BrokenLink, BrokerContacts } from '../../../node/index.ts';
 import { type BrokerRow, inShardOrder } from '../../../state/index.ts';
 import { countLoads, emptyLoad, listDeploys, STOP_HARMS, stopObstacles } from '../../../views/index.ts';
-import { listDismissible } from '../health/kept.ts';
+import { listDismissible } from '../../../health/index.ts';
 import { brokerRowSchema, counterSchema, idSchema, nowSchema } from '../schemas/common.ts';
 import { defineRead, defineWrite, type RpcContext } from '../method.ts';
-import { brokenLinkSchema } from '../health/links.ts';
 import { leaderHint } from '../leader-hint.ts';
 import { inSlices, inTurns } from '../../../platform/slices.ts';
 import { deploysSchema } from '../schemas/conditions.ts';
+
+const brokenLinkSchema = z.object({
+  from: z.string().describe('the broker that has tried to connect'),
+  to: z.string().describe('the broker that it cannot reach'),
+  address: z.string().describe('the registered address of `to`'),
+  reason: z.string().describe('how the last attempt has failed'),
+  forMs: z.number().describe('for how long every attempt has failed'),
+});
 
 const brokerItem = brokerRowSchema
   .extend({

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { compareStrings } from '../../../../placement/model/index.ts';
-import type { ControlNode, NodeStatus, PlacementStatus } from '../../../node/index.ts';
+import type { PlacementStatus } from '../../../node/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import type { StateView } from '../../../state/index.ts';
 import { isMissing } from '../../../views/broker-modes.ts';
@@ -9,50 +9,8 @@ import { counterSchema } from '../schemas/common.ts';
 import { defineRead, type RpcContext } from '../method.ts';
 import { postponedSchema } from '../schemas/plan.ts';
 import { deploysSchema } from '../schemas/conditions.ts';
+import { askMembers, MEMBER_TIMEOUT_MS, memberRowSchema } from '../../../health/index.ts';
 import { applicantSchema } from './member.ts';
-import { VERSION } from '../../../version.ts';
-
-/**
- * How long a member, or the leader, may take to report its status, in ms. An unreachable member delays the
- * answer by no more than this.
- */
-export const MEMBER_TIMEOUT_MS = 1_000;
-
-const hashAt = z.object({
-  index: counterSchema.describe('the last applied index that is a multiple of 1,000'),
-  hash: z.string().describe('the hash of the state at that index'),
-});
-const nodeStatus = z.object({
-  role: z.enum(['leader', 'follower', 'candidate', 'learner']),
-  term: counterSchema,
-  commitIndex: counterSchema,
-  appliedIndex: counterSchema,
-  stateHash: z.string(),
-  hashAt,
-  ready: z.boolean(),
-  version: z.string().nullable().default(null),
-  standingStill: z.array(z.object({ member: z.string(), forMs: z.number() })).exactOptional(),
-}) satisfies z.ZodType<NodeStatus>;
-
-const memberRow = z.object({
-  id: z.string().describe('the id of the member'),
-  address: z.string().describe('its peer address'),
-  role: z
-    .enum(['leader', 'follower', 'candidate', 'learner', 'unreachable'])
-    .describe('`unreachable` if it did not reply within a second; its figures are `null` then'),
-  voter: z.boolean().describe('whether it counts towards the quorum'),
-  term: counterSchema.nullable().describe('its Raft term'),
-  commitIndex: counterSchema.nullable().describe('the highest index that it knows to be committed'),
-  appliedIndex: counterSchema.nullable().describe('the highest index that it has applied'),
-  stateHash: z.string().nullable().describe('equal on all members at equal `appliedIndex`'),
-  hashAt: hashAt.nullable().describe('compares members while writes continue'),
-  ready: z.boolean().describe('whether it knows a leader and has caught up'),
-  version: z.string().nullable().describe('the release of evenkeel that it runs'),
-  stillForMs: counterSchema
-    .exactOptional()
-    .describe('for how long its log has stood still, if it replies but gets no entries'),
-});
-export type MemberRow = z.output<typeof memberRow>;
 
 const placementStatus = z.object({
   paused: z.boolean().describe('whether placement is paused'),
@@ -75,51 +33,6 @@ const missingBroker = z.object({
   lifecycle: z.enum(['down', 'left']).describe('`left` if it has shut down in order'),
 });
 export type MissingBroker = z.output<typeof missingBroker>;
-
-/** Registers the service that other members call for their `cluster.status`. */
-export function serveNodeStatus(node: ControlNode): void {
-  node.serve('node.status', async () => ownStatus(node));
-}
-
-function ownStatus(node: ControlNode): NodeStatus {
-  const { role, term, commitIndex, ready } = node.raftStatus();
-  const standingStill = node.standingStill?.() ?? [];
-  const { appliedIndex, stateHash, hashAt: at } = node.state;
-  return {
-    role,
-    term,
-    commitIndex,
-    appliedIndex,
-    stateHash,
-    hashAt: at,
-    ready,
-    version: VERSION,
-    ...(standingStill.length > 0 && { standingStill }),
-  };
-}
-
-export async function askMembers(context: RpcContext): Promise<MemberRow[]> {
-  const { node } = context;
-  const timeoutMs = Math.min(MEMBER_TIMEOUT_MS, context.remainingMs());
-  const stillForMs = new Map<string, number>();
-  const rows = node.raftStatus().members.map(async ({ id, address, voter }): Promise<MemberRow> => {
-    try {
-      const answer =
-        id === node.nodeId ? ownStatus(node) : await node.askMember(id, 'node.status', {}, timeoutMs);
-      const { standingStill = [], ...status } = nodeStatus.parse(answer);
-      for (const { member, forMs } of standingStill) stillForMs.set(member, forMs);
-      return { id, address, voter, ...status };
-    } catch (error) {
-      if (!(error instanceof EvenkeelError)) throw error;
-      const unknown = { term: null, commitIndex: null, appliedIndex: null, stateHash: null, hashAt: null };
-      return { id, address, role: 'unreachable', voter, ...unknown, ready: false, version: null };
-    }
-  });
-  return (await Promise.all(rows)).map((row) => {
-    const forMs = stillForMs.get(row.id);
-    return forMs === undefined ? row : { ...row, stillForMs: forMs };
-  });
-}
 
 /** Returns the leader's view of placement. Without a leader it comes from this node's state, with `level` unknown. */
 async function askPlacement(context: RpcContext): Promise<PlacementStatus> {
@@ -148,7 +61,7 @@ const status = defineRead({
   params: {},
   answer: {
     clusterId: z.string().describe('the id of the cluster'),
-    members: z.array(memberRow).describe('sorted by id'),
+    members: z.array(memberRowSchema).describe('sorted by id'),
     applicants: z.array(applicantSchema).describe('nodes that wait to become members'),
     placement: placementStatus.describe('the progress of placement'),
     missingBrokers: z
@@ -173,7 +86,7 @@ const status = defineRead({
   http: { verb: 'GET', path: '/cluster/status' },
   async handler(context) {
     const [members, placement, deploys, lease] = await Promise.all([
-      askMembers(context),
+      askMembers(context.node, Math.min(MEMBER_TIMEOUT_MS, context.remainingMs())),
       askPlacement(context),
       deploysNow(context),
       leaderHint(context, 'cluster.lease'),

@@ -11,7 +11,7 @@ import {
   resourceKeySchema,
   shardSchema,
 } from '../schemas/common.ts';
-import type { Scope } from '../scope.ts';
+import type { Scope } from '../../../access/index.ts';
 
 const MAX_PAGE_ROWS = 1_000;
 

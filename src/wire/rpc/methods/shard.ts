@@ -46,7 +46,7 @@ import {
   waitSchema,
 } from '../schemas/plan.ts';
 import { mapInSlices, inSlices, inTurns } from '../../../platform/slices.ts';
-import type { Scope } from '../scope.ts';
+import type { Scope } from '../../../access/index.ts';
 
 /** The most assignments in one result. `next` is then the shard after which the next call goes on. */
 export const MAX_SHARD_ROWS = 10_000;

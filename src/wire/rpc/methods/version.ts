@@ -12,7 +12,7 @@ import {
 import { hasNarrowEpochs } from '../../../state/index.ts';
 import { defineRead, defineWrite, type RpcContext } from '../method.ts';
 import { counterSchema } from '../schemas/common.ts';
-import { MEMBER_TIMEOUT_MS } from './cluster.ts';
+import { MEMBER_TIMEOUT_MS } from '../../../health/index.ts';
 
 const memberRow = z.object({
   id: z.string().describe('the id of the member'),

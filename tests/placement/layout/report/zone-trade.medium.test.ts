@@ -4,7 +4,7 @@ import { measureLevels } from '../../../../placement/layout/index.ts';
 import { riskSentences } from '../../../../placement/model/index.ts';
 import { previewLayout } from '../../../../src/control/planner/questions.ts';
 import { dryRunCommand, tradeSentences } from '../../../../src/views/zone-text.ts';
-import { zoneChecks } from '../../../../src/wire/rpc/health/rules.ts';
+import { zoneChecks } from '../../../../src/health/rules.ts';
 import { SEED_RACKS } from '../../support/uneven-zones.ts';
 import { cluster, copiesById, place, racks } from '../support.ts';
 

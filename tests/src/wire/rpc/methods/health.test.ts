@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { HealthCheck } from '../../../../../src/wire/rpc/health/table.ts';
+import type { HealthCheck } from '../../../../../src/health/table.ts';
 import { HandState, NO_CONCERNS } from '../../../../support/fakes/hand-state.ts';
 import { Callers } from '../callers.ts';
 

@@ -1,0 +1,73 @@
+import { compareStrings, isServing } from '../../placement/model/index.ts';
+import { evictionProblem } from '../command/index.ts';
+import type { Concerns } from '../node/index.ts';
+import { firstLines } from '../platform/text/lists.ts';
+import type { StateView } from '../state/index.ts';
+import { fact, type Fact } from './facts.ts';
+import { fullBrokers } from './space.ts';
+import type { Finding } from './table.ts';
+
+/** The most brokers named in one line. */
+const MAX_NAMED = 5;
+
+/** A health check passes if it has only these facts. */
+const HARMLESS: ReadonlySet<string> = new Set(['broker_stopping', 'broker_checking']);
+
+/** Returns the checks of evictions, brokers' disks and shutdowns. Each is listed only while it applies. */
+export function brokerStateChecks(state: StateView, concerns: Concerns | null): Finding[] {
+  const brokers = [...state.brokers.values()].sort((a, b) => compareStrings(a.id, b.id));
+  const nowMs = concerns?.nowMs ?? state.timeMs;
+  // A full disk is reported as slow, and the check `space` names it.
+  const full = fullBrokers(concerns?.vitals);
+  const found: Record<'evicted' | 'unresponsive' | 'storage' | 'stopping', [Fact, string][]> = {
+    evicted: brokers
+      .filter(({ evicted }) => evicted !== undefined)
+      .map((row) => [
+        fact('broker_evicted', { broker: row.id }),
+        `${evictionProblem(row, nowMs)?.message ?? `broker ${row.id} was evicted and has not returned: start it`}, or remove it`,
+      ]),
+    unresponsive: (concerns?.spared ?? []).map(({ broker, why }) => [
+      fact('broker_unresponsive', { broker }),
+      `${broker} does not confirm or drain its shards, and is not evicted: ${why}`,
+    ]),
+    storage: [
+      ...brokers
+        .filter(({ id, disk }) => disk === 'failed' || (disk === 'slow' && !full.has(id)))
+        .map(({ id, disk }): [Fact, string] => [
+          fact('broker_disk', { broker: id, disk }),
+          `${id} reports a ${disk} disk and gets no leaderships: check the disk`,
+        ]),
+      ...checkingNotes(state, concerns),
+    ],
+    stopping: brokers
+      .filter(({ id, shutdown }) => shutdown === 'stopping' || concerns?.waitingToStop?.includes(id))
+      .map(({ id, shutdown }) => [
+        fact('broker_stopping', { broker: id }),
+        shutdown === 'stopping'
+          ? `${id} hands its leaderships over before it stops`
+          : `${id} stops once another broker has checked its records`,
+      ]),
+  };
+  return (Object.keys(found) as (keyof typeof found)[])
+    .filter((name) => found[name].length > 0)
+    .map((name) => ({
+      name,
+      ok: found[name].every(([{ code }]) => HARMLESS.has(code)),
+      detail: firstLines(
+        found[name].map(([, text]) => text),
+        MAX_NAMED,
+      ).join('; '),
+      facts: found[name].map(([each]) => each),
+    }));
+}
+
+function checkingNotes({ brokers }: StateView, concerns: Concerns | null): [Fact, string][] {
+  return (concerns?.vitals ?? [])
+    .filter(({ broker, checking }) => checking === true && isServing(brokers.get(broker)))
+    .map(({ broker }) => broker)
+    .sort(compareStrings)
+    .map((broker) => [
+      fact('broker_checking', { broker }),
+      `${broker} is checking its records after a start, and until then acknowledges none as the only copy in sync of a replicated shard`,
+    ]);
+}

@@ -1,0 +1,36 @@
+import { existsSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import { asCheck, CHECKS } from '../../../src/health/table.ts';
+import { runCli } from '../../support/worlds/cli.ts';
+
+const rows = Object.values(CHECKS);
+
+it.each([...new Set(rows.map(({ guide }) => guide))])('the guide %s of a check exists', (guide) => {
+  expect(existsSync(new URL(`../../../../../docs/guides/${guide}.md`, import.meta.url))).toBe(true);
+});
+
+it.each([...new Set(rows.map(({ command }) => command))])('the command `%s` exists', async (command) => {
+  const [, ...words] = command.split(' ');
+  const { code, out } = await runCli([...words, '--help']);
+  expect(code).toBe(0);
+  expect(out).toContain(`Usage: evenkeel ${words.slice(0, 2).join(' ')}`);
+  for (const option of words.filter((word) => word.startsWith('--'))) expect(out).toContain(option);
+});
+
+it('a failed check carries its row, whatever command its detail quotes', () => {
+  const detail = 'b2 is down during planned maintenance (`evenkeel resource delete orders --yes`)';
+  expect(asCheck({ name: 'brokers', ok: false, detail })).toEqual({
+    name: 'brokers',
+    ok: false,
+    detail: `${detail} (docs/guides/brokers.md)`,
+    summary: detail,
+    severity: 'risk',
+    guide: 'brokers',
+    command: 'evenkeel broker list',
+  });
+});
+
+it('a finding may name a better guide and command than the table', () => {
+  const own = { guide: 'deploy', command: 'evenkeel member replace n2' };
+  expect(asCheck({ name: 'directories', ok: false, detail: '', ...own })).toMatchObject(own);
+});
