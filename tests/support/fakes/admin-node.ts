@@ -9,6 +9,7 @@ import {
 import { createSystemClock } from '../../../src/platform/clock.ts';
 import { EvenkeelError } from '../../../src/errors.ts';
 import {
+  COMMAND_VERSION,
   MAX_STATE_BYTES,
   type Command,
   type Proposed,
@@ -59,6 +60,7 @@ export class HarnessNode implements ControlNode {
   constructor(harness = new Harness()) {
     this.harness = harness;
     this.feed = harness.ring;
+    harness.ok({ type: 'raiseVersion', to: COMMAND_VERSION });
   }
 
   get state() {
@@ -92,9 +94,8 @@ export class HarnessNode implements ControlNode {
   async askLeader(method: string, params: unknown): Promise<never> {
     if (this.leaderId === null) throw new EvenkeelError('no_leader', 'no leader is known');
     const service = this.services.get(method);
-    // A test that gives concerns stands for a leader of release 0.3.0. Otherwise the leader has observed nothing.
+    // Unless a test says otherwise, the leader has observed nothing.
     if (service === undefined && method === 'shard.observations') {
-      if (this.services.has('cluster.concerns')) throw new EvenkeelError('unknown_method', method);
       return { nowMs: this.state.timeMs, absent: [], reports: [], waits: [] } as never;
     }
     if (service === undefined) throw new EvenkeelError('unavailable', `nobody serves ${method} here`);

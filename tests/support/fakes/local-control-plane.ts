@@ -1,4 +1,5 @@
 import { applyAll } from '../apply-all.ts';
+import { hasReachedFloor } from '../../../placement/model/features.ts';
 import type { Clock } from '../../../raft/index.ts';
 import { Machine } from '../../../src/apply/index.ts';
 import {
@@ -23,6 +24,15 @@ import { NO_CLOCKS } from '../../../src/node/clocks/wall-clocks.ts';
 
 /** The duration of a write, a quorum round or a request to another node, ms. */
 const HOP_MS = 1;
+
+/** The entry with which the first leader raises a new cluster. */
+const RISE = encodeCommand({
+  version: COMMAND_VERSION,
+  timeMs: 0,
+  request: null,
+  inTerm: null,
+  command: { type: 'raiseVersion', to: COMMAND_VERSION },
+});
 
 /**
  * A quorum without Raft, for tests of the layers above it. The members share one applied state, and the test
@@ -69,6 +79,7 @@ export class LocalQuorum {
     this.release();
     if (nodeId !== null) {
       this.#apply(new Uint8Array(0), 'noop');
+      if (!hasReachedFloor(this.machine.view)) this.#apply(RISE, 'command');
     }
     for (const member of this.members.values()) {
       if (member.nodeId === nodeId) member.time.run();

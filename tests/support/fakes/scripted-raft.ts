@@ -1,3 +1,4 @@
+import { FLOOR_CLUSTER_VERSION } from '../../../placement/model/features.ts';
 import type {
   ConfigurationChange,
   ProgressStatus,
@@ -42,7 +43,7 @@ export class ScriptedLeader {
       ...{ configuration: groupOf(['a', 'b', 'c']), progress: { b: peerOf(), c: peerOf() } },
     };
   readonly policy = { rejoinLost: 'manual' };
-  readonly state = { policy: this.policy, clusterVersion: 2 };
+  readonly state = { policy: this.policy, clusterVersion: FLOOR_CLUSTER_VERSION };
   readonly waiting: Applicant[] = [];
   readonly admitted: string[] = [];
   /** What Raft was asked for, with the ms until the deadline. */
