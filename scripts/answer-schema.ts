@@ -61,9 +61,6 @@ const kafkaCost = z.object({
 });
 const kafkaCopies = kafkaCost.pick({ copies: true, bytes: true });
 
-/** The head of a broker's reply. */
-const FRAME = { id: count.describe('deprecated'), type: z.string().describe('deprecated') };
-
 /** The commands whose fields are not those of the method with their name. Some have several forms. */
 const OWN_FIELDS: Readonly<Record<string, readonly z.ZodObject[]>> = {
   'cluster epochs': ['cluster.epochs', 'cluster.epochs.raise', 'cluster.epochs.widen'].map(answerOf),
@@ -88,7 +85,6 @@ const OWN_FIELDS: Readonly<Record<string, readonly z.ZodObject[]>> = {
   'broker append': [
     z.object({
       shard: z.string().optional().describe('with --key: the shard of the key'),
-      ...FRAME,
       offset: count.describe('the offset of the first new record'),
       epoch: count,
     }),
@@ -96,7 +92,6 @@ const OWN_FIELDS: Readonly<Record<string, readonly z.ZodObject[]>> = {
   'broker can-stop': [answerOf('broker.canStop')],
   'broker read': [
     z.object({
-      ...FRAME,
       records: z.array(z.object({ offset: count, epoch: count, value: z.string() })),
       end: count.describe('the offset after the last acknowledged record'),
       next: nextOffset,

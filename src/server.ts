@@ -32,8 +32,6 @@ import {
   timeApply,
   WallClocks,
   watchDisk,
-  deprecatedNames,
-  type DeprecatedNames,
   type Surfaces,
 } from './node/index.ts';
 import { serveBackups } from './backup/index.ts';
@@ -102,7 +100,7 @@ export interface NodeOptions {
 }
 
 /** A control-plane node that is serving. */
-export interface RunningNode extends DeprecatedNames {
+export interface RunningNode {
   readonly node: LocalNode;
   readonly raft: RaftNode;
   /** The bound address for brokers, RPC and HTTP. */
@@ -280,7 +278,6 @@ async function build(options: NodeOptions, clocks: WallClocks, stoppers: Stopper
   let gaveUp: EvenkeelError | null = null;
   return {
     node,
-    ...deprecatedNames(node),
     raft,
     address: clients.address,
     peerAddress: peers.address,

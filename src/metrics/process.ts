@@ -1,6 +1,5 @@
 import type { Histogram } from 'node:perf_hooks';
 import { collectDefaultMetrics, Gauge, Registry } from 'prom-client';
-import { QUANTILES } from './deprecated.ts';
 import { LOOP_RESOLUTION_MS, watchLoopDelay } from './loop-delay.ts';
 import { MS_PER_SECOND, type Described } from './metric.ts';
 
@@ -25,8 +24,8 @@ const LAG_GAUGES: Readonly<Record<string, (loop: Histogram) => number>> = {
 export const LOOP_DELAY = {
   name: 'event_loop_delay_seconds',
   type: 'gauge',
-  help: 'Delay of timers in the event loop in the last one to two minutes. An idle node may miss up to 100 ms of a stall. The series by quantile are deprecated',
-  labels: { percentile: ['50', '99', '99.9', '100'], quantile: Object.values(QUANTILES).sort() },
+  help: 'Delay of timers in the event loop in the last one to two minutes. An idle node may miss up to 100 ms of a stall',
+  labels: { percentile: ['50', '99', '99.9', '100'] },
 } as const satisfies Described;
 
 /** The metrics of the process a node runs in: memory, garbage collection and event loop delay. */
@@ -57,9 +56,7 @@ export function createProcessMetrics(node: string): ProcessMetrics {
       for (const percentile of labels.percentile) {
         // The timer's own period is subtracted, since the histogram has the whole time between two runs.
         const lateMs = loop.percentile(Number(percentile)) / NS_PER_MS - LOOP_RESOLUTION_MS;
-        const seconds = Math.max(0, lateMs) / MS_PER_SECOND;
-        delay.set({ percentile }, seconds);
-        delay.set({ quantile: QUANTILES[percentile] }, seconds);
+        delay.set({ percentile }, Math.max(0, lateMs) / MS_PER_SECOND);
       }
       return registry.metrics();
     },

@@ -26,7 +26,6 @@ export { logLeadership, recordElections } from './members/group-history.ts';
 export { HoldFile, holdsAt, nextHold } from './version/hold.ts';
 export { raiseWhenPossible, wouldWidenEpochs } from './version/rise.ts';
 export { commonVersion, obstacles, serveVersion, surveyVersions, type Survey } from './version/survey.ts';
-export { deprecatedNames, type DeprecatedNames } from './deprecated.ts';
 export { compareClocks } from './clocks/compare.ts';
 export { NO_CLOCKS, WallClocks, type ClockStatus } from './clocks/wall-clocks.ts';
 export { tokenCreation } from './clocks/token-creation.ts';

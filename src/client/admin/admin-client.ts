@@ -138,16 +138,6 @@ export class AdminClient {
     }
   }
 
-  /** @deprecated Use `call`, which knows the types of every method. */
-  read<A = unknown>(method: string, params: Params = {}): Promise<AdminAnswer & A> {
-    return this.call(method as AdminMethod, params) as Promise<AdminAnswer & A>;
-  }
-
-  /** @deprecated Use `call`, which knows the methods that write. */
-  write<A = unknown>(method: string, params: Params = {}): Promise<AdminAnswer & A> {
-    return this.call(method as AdminMethod, params) as Promise<AdminAnswer & A>;
-  }
-
   /**
    * Closes the connection. Calls under way are retried on a new connection, which closes after them. A later
    * call connects again.

@@ -82,8 +82,6 @@ export interface BrokerClientOptions extends ConnectionOptions {
    */
   readonly otherBrokers?: boolean;
   readonly encoding?: 'json' | 'msgpack';
-  /** @deprecated Ignored: the cluster sets the margin of a lease (`serve --margin-ms`). */
-  readonly marginMs?: number;
   readonly handlers: BrokerClientHandlers;
 }
 
@@ -109,7 +107,6 @@ export const BROKER_CLIENT_RULES: Rules<BrokerClientOptions> = {
   unsaved: FUNCTION,
   otherBrokers: { expected: 'true or false', accepts: (value) => typeof value === 'boolean' },
   encoding: { expected: 'json or msgpack', accepts: (value) => value === 'json' || value === 'msgpack' },
-  marginMs: DURATION,
   random: OBJECT,
   ...CONNECTION_RULES,
 };

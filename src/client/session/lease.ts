@@ -26,17 +26,12 @@ export interface LeaseTerms {
  */
 export class Lease {
   readonly #clock: Clock;
-  readonly #ownMarginMs: number | undefined;
   #since: Moment | null = null;
   #terms: LeaseTerms = { leaseMs: 0, marginMs: 0 };
   #isGivenUp = false;
 
-  constructor(clock: Clock);
-  /** @deprecated The cluster sets the margin, through `renew`. This one counts only if it is smaller. */
-  constructor(clock: Clock, marginMs: number | undefined);
-  constructor(clock: Clock, marginMs?: number) {
+  constructor(clock: Clock) {
     this.#clock = clock;
-    this.#ownMarginMs = marginMs;
   }
 
   /** Reads both clocks. Call it right before sending a heartbeat. */
@@ -48,11 +43,7 @@ export class Lease {
    * Extends the lease, because the heartbeat that was sent at `sentAt` has been answered. A late answer to an
    * older heartbeat never shortens it.
    */
-  renew(sentAt: Moment, terms: LeaseTerms): void;
-  /** @deprecated Pass the cluster's `leaseMs` and `marginMs` as `LeaseTerms`. */
-  renew(sentAt: Moment, leaseMs: number): void;
-  renew(sentAt: Moment, given: LeaseTerms | number): void {
-    const terms = typeof given === 'number' ? { leaseMs: given, marginMs: this.#ownMarginMs ?? 0 } : given;
+  renew(sentAt: Moment, terms: LeaseTerms): void {
     const before = this.#since === null ? -Infinity : this.#since.monotonicMs + this.#terms.leaseMs;
     if (this.isValid() && sentAt.monotonicMs + terms.leaseMs < before) return;
     this.#since = sentAt;
@@ -86,9 +77,6 @@ export class Lease {
     const ranMs = this.#clock.now() - this.#since.monotonicMs;
     const { leaseMs, marginMs } = this.#terms;
     if (ranMs >= leaseMs) return false;
-    return (
-      Math.abs(this.#clock.wallNow() - this.#since.wallMs - ranMs) <=
-      Math.min(marginMs, this.#ownMarginMs ?? marginMs)
-    );
+    return Math.abs(this.#clock.wallNow() - this.#since.wallMs - ranMs) <= marginMs;
   }
 }

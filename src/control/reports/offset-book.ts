@@ -17,7 +17,7 @@ interface Rate {
   readonly perSecond: number | null;
 }
 
-interface ShardOffsets {
+interface LeaderReport {
   generation: number;
   leaderOffset: number;
   followers: Readonly<Record<string, number>>;
@@ -26,6 +26,9 @@ interface ShardOffsets {
    * shard moves or lacks a copy.
    */
   reportedAtMs: number;
+}
+
+interface ShardOffsets extends LeaderReport {
   /** The move whose progress is tracked, as `broker#incarnation@startedAtMs`; `null` without a move. */
   destination: string | null;
   destinationOffset: number;
@@ -127,11 +130,11 @@ export class OffsetBook {
   }
 
   /** Returns the last reported offsets of a shard for display, or `null` if this leader has had no report. */
-  offsets(shard: string): Omit<ShardOffsets, 'rate' | 'inSyncAtFence'> | null {
+  offsets(shard: string): LeaderReport | null {
     const known = this.#shards.get(shard);
     if (known === undefined) return null;
-    const { rate: _rate, inSyncAtFence: _inSyncAtFence, ...offsets } = known;
-    return offsets;
+    const { generation, leaderOffset, followers, reportedAtMs } = known;
+    return { generation, leaderOffset, followers, reportedAtMs };
   }
 
   /** Whether the destination of a fenced shard was in sync during this fence, and no longer is. */

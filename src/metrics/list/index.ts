@@ -1,4 +1,3 @@
-import { DEPRECATED_METRICS } from '../deprecated.ts';
 import type { Metric } from '../metric.ts';
 import { ACCESS_METRICS } from './access.ts';
 import { BROKER_METRICS } from './brokers.ts';
@@ -30,5 +29,4 @@ export const METRICS: Readonly<Record<string, readonly Metric[]>> = {
   Planner: PLANNER_METRICS,
   Health: HEALTH_METRICS,
   History: HISTORY_METRICS,
-  Deprecated: DEPRECATED_METRICS,
 };

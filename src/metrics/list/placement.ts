@@ -45,7 +45,7 @@ export const PLACEMENT_METRICS = [
       ),
     { urgency: URGENCIES },
   ),
-  gauge('resources_protected', 'Resources that are protected', protectedResources),
+  gauge('resources_protected', 'Resources that are protected', ({ placement }) => placement.protectedResources),
   gauge(
     'placement_leaderless',
     'Shards without a serving leader, including shards not placed yet',
@@ -76,7 +76,6 @@ export const PLACEMENT_METRICS = [
     'Shards that are not led in the first of their leader zones',
     ({ placement }) => placement.rules.reduce((sum, row) => sum + row.ledElsewhere, 0),
   ),
-  gauge('placement_resources_protected', 'Deprecated: use evenkeel_resources_protected', protectedResources),
   gauge(
     'placement_below_min_in_sync',
     'Shards that refuse appends because too few copies are in sync',
@@ -124,10 +123,6 @@ export const PLACEMENT_METRICS = [
     ({ placement }) => placement.aboveShare.reduce((sum, { copies, share }) => sum + copies - share, 0),
   ),
 ];
-
-function protectedResources({ placement }: Scrape): number {
-  return placement.protectedResources;
-}
 
 /** Returns what the loss of each zone would cost. A zone without copies gets zeros. */
 function zoneLosses({ node, placement }: Scrape): Reading {

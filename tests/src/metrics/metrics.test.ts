@@ -11,8 +11,8 @@ import { RpcSocket } from '../../support/clients/rpc-socket.ts';
 
 const DEPLOY = join(import.meta.dirname, '../../../deploy/prometheus');
 
-/** Series that a release has offered, although their names break the conventions of Prometheus. */
-const BADLY_NAMED = /^.*(_spread_total|nodejs_active_\w+_total|\{quantile=).*\n/gm;
+/** The gauges of prom-client whose names break the conventions of Prometheus. */
+const BADLY_NAMED = /^.*nodejs_active_\w+_total.*\n/gm;
 
 let admin: AdminNode;
 beforeEach(async () => {
@@ -65,7 +65,7 @@ describe('the metrics of a node', () => {
     });
   });
 
-  it('include the names and labels of release 0.0.0', async () => {
+  it('include the spread of leaderships, and the metrics of the process', async () => {
     const rows = {
       brokers: [importedBroker('b1'), importedBroker('b2')],
       resources: [replicated('s', 2)],
@@ -73,11 +73,8 @@ describe('the metrics of a node', () => {
     };
     for (const command of importOf(rows, { overwrite: true })) admin.node.harness.ok(command);
     const found = await series();
-    expect(found['placement_leader_spread_total{}']).toBe(2);
-    expect(found['placement_copy_spread_total{}']).toBe(found['placement_copy_spread{}']);
-    expect(found['event_loop_delay_seconds{quantile="0.99"}']).toBe(
-      found['event_loop_delay_seconds{percentile="99"}'] ?? NaN,
-    );
+    expect(found['placement_leader_spread{}']).toBe(2);
+    expect(found['event_loop_delay_seconds{percentile="99"}']).toBeGreaterThanOrEqual(0);
     const all = await text();
     for (const name of ['eventloop_lag_seconds', 'eventloop_lag_p99_seconds', 'active_handles_total'])
       expect(all).toContain(`\nnodejs_${name}{`);

@@ -97,8 +97,8 @@ async function askBroker(
       };
       connection.onMessage = (frame) => {
         clock.clearTimeout(timer);
-        const answer = JSON.parse(String(frame)) as Answer;
-        if (answer['type'] === 'error') reject(brokerError(answer['error'] as Answer));
+        const { id: _id, type, ...answer } = JSON.parse(String(frame)) as Answer;
+        if (type === 'error') reject(brokerError(answer['error'] as Answer));
         else resolve(answer);
       };
       connection.send(JSON.stringify({ id: 1, ...request }));

@@ -14,7 +14,6 @@ import {
   resourceRowSchema,
   stopSchema,
 } from '../schemas/common.ts';
-import { importedAssignmentSchema, importedPolicySchema } from '../schemas/deprecated.ts';
 import { inTurns } from '../../../platform/slices.ts';
 import { openSession } from './session.ts';
 import { defineRead, defineWrite } from '../method.ts';
@@ -101,7 +100,7 @@ const part = defineWrite({
       .describe('the number of this part, from 0'),
     brokers: z.array(importedBrokerSchema).default([]).describe('brokers to stage'),
     resources: z.array(importedResourceSchema).default([]).describe('streams and caches to stage'),
-    assignments: z.array(importedAssignmentSchema).prefault([]).describe('assignments to stage'),
+    assignments: z.array(assignmentRowSchema).default([]).describe('assignments to stage'),
   },
   answer: {},
   http: { verb: 'PUT', path: '/imports/{importId}/parts/{part}' },
@@ -128,7 +127,7 @@ const commit = defineWrite({
       .nullable()
       .default(null)
       .describe('the cluster time at which the file was exported'),
-    policy: importedPolicySchema.describe('the policy of the file'),
+    policy: policySchema.describe('the policy of the file'),
     stops: z.array(stopSchema).readonly().optional().describe('the pauses and cancellations of the file'),
     overwrite: z.boolean().default(false).describe('replace a cluster that is not empty'),
     discardRecords: z

@@ -36,7 +36,6 @@ import {
   shardSchema,
 } from '../schemas/common.ts';
 import { conditionSchema } from '../schemas/conditions.ts';
-import { deprecatedOffsetFields } from '../schemas/deprecated.ts';
 import { defineRead, defineWrite } from '../method.ts';
 import {
   plannedMoveSchema,
@@ -69,7 +68,6 @@ const offsets = z.object({
   ageMs: counterSchema
     .optional()
     .describe('the age of the report, if known; a leader reports only while a shard moves or lacks a copy'),
-  ...deprecatedOffsetFields,
 });
 
 interface Wanted {
@@ -403,9 +401,10 @@ const explain = defineRead({
 
 function withAge(report: AnswerOf<'shard.explain'>['offsets'], nowMs: number | null): object | null {
   if (report === null) return null;
-  const { reportedAtMs, ...rest } = report;
-  if (reportedAtMs === undefined || nowMs === null) return rest;
-  return { ...rest, ageMs: Math.max(0, Math.round(nowMs - reportedAtMs)) };
+  const { generation, leaderOffset, followers, reportedAtMs } = report;
+  const shown = { generation, leaderOffset, followers };
+  if (reportedAtMs === undefined || nowMs === null) return shown;
+  return { ...shown, ageMs: Math.max(0, Math.round(nowMs - reportedAtMs)) };
 }
 
 const abandon = defineWrite({

@@ -1,4 +1,3 @@
-// What scripts written for release 0.0.0 rely on.
 import { expect, it } from 'vitest';
 import { CliWorld } from '../../support/worlds/cli-world.ts';
 
@@ -36,27 +35,4 @@ it('the bulk forms need --yes in a script', async () => {
     'import -f cluster.json --overwrite --discard-records',
   ])
     expect(await world.cli(line)).toMatchObject({ code: 2, note: expect.stringContaining('add --yes') });
-});
-
-it('broker append and broker read print the id and type of the reply', async () => {
-  const world = await CliWorld.start();
-  const json = async (line: string) => JSON.parse((await world.cli(`${line} -o json`)).out);
-  expect(await json('broker append orders/0 x')).toMatchObject({ id: 1, type: 'append.ok', offset: 30 });
-  expect(await json('broker read orders/0')).toMatchObject({ id: 1, type: 'read.ok', end: 31 });
-});
-
-it('shard explain prints the offsets of the destination of a move', async () => {
-  const world = await CliWorld.start();
-  await world.cli('move start orders/0 --to b3');
-  await world.advance(2_000);
-  const { offsets } = JSON.parse((await world.cli('shard explain orders/0 -o json')).out);
-  expect(offsets).toEqual({
-    generation: expect.any(Number),
-    leaderOffset: 30,
-    followers: expect.objectContaining({ b3: offsets.destinationOffset }),
-    destination: expect.stringMatching(/^b3#/),
-    destinationOffset: expect.any(Number),
-    progressAtMs: expect.any(Number),
-    ageMs: expect.any(Number),
-  });
 });
