@@ -60,12 +60,6 @@ export function clusterFile(rows: {
   };
 }
 
-/** Returns the file as version 1, which lacks `balanceTotals`. */
-export function asFirstVersion(file: ClusterFile): ClusterFile {
-  const { balanceTotals: _later, ...policy } = file.policy;
-  return { ...file, version: 1, policy };
-}
-
 /**
  * Returns the layout to write into a cluster file. Returns nothing if the layout is finished, or if an event
  * is about to replace it.

@@ -113,7 +113,9 @@ export class AdminClient {
    * const { items } = await client.call('shard.list', { leader: 'b2' });
    */
   async call<M extends AdminMethod>(method: M, ...[params]: AdminArguments<M>): Promise<AdminResult<M>> {
-    const given: Params = { ...params };
+    const given: Record<string, unknown> = { ...params };
+    // Nodes of 0.10.0 leave settings out of an export unless the caller names the format.
+    if (method === 'export') given['version'] ??= CLUSTER_FILE_VERSION;
     const deadlineMs = typeof given['deadlineMs'] === 'number' ? given['deadlineMs'] : 0;
     const expiresAt = this.#clock.now() + Math.max(this.#timeoutMs, deadlineMs);
     this.#isClosed = false;
@@ -121,10 +123,6 @@ export class AdminClient {
     try {
       // The answer is not validated here. A test checks the nodes' answers against the schemas that these
       // types come from.
-      if (method === 'export') {
-        const answer = await this.#export(given, expiresAt);
-        return given['version'] === undefined ? inOldestFormat(answer as AdminResult<'export'>) : answer;
-      }
       if (method === 'cluster.health')
         return await this.#best({ method, params: given, expiresAt }, isBlindHealth);
       if (method === 'cluster.status')
@@ -154,26 +152,6 @@ export class AdminClient {
   #disconnect(): void {
     this.#link?.close();
     this.#link = null;
-  }
-
-  /**
-   * Calls `export` for the newest file format. An older format leaves out settings, so a plan made from the
-   * file would differ from the cluster's.
-   */
-  async #export(
-    { version = CLUSTER_FILE_VERSION, ...params }: Params,
-    expiresAt: number,
-  ): Promise<AdminAnswer> {
-    try {
-      return await this.#retry({ method: 'export', params: { ...params, version }, expiresAt });
-    } catch (error) {
-      // Nodes before 0.5.0 refuse the `version` parameter, so the call is repeated without it. If another
-      // parameter was wrong, the second call fails too.
-      const isKnownFormat = version === 1 || version === CLUSTER_FILE_VERSION;
-      if (!isKnownFormat || !(error instanceof EvenkeelError) || error.code !== 'invalid_argument')
-        throw error;
-      return this.#retry({ method: 'export', params, expiresAt });
-    }
   }
 
   /**
@@ -328,12 +306,6 @@ const UNCERTAIN: ReadonlySet<ErrorCode> = new Set([
 ]);
 /** The errors after which the call is tried on another node. */
 const ELSEWHERE: ReadonlySet<ErrorCode> = new Set(['unreachable', 'unavailable', 'no_leader', 'overloaded']);
-
-/** Returns the export as version 1, which every release reads, unless that would change its meaning. */
-function inOldestFormat(answer: AdminResult<'export'>): AdminResult<'export'> {
-  const { balanceTotals, ...policy } = answer.cluster.policy;
-  return balanceTotals === true ? { ...answer, cluster: { ...answer.cluster, version: 1, policy } } : answer;
-}
 
 function isBlindHealth(health: AdminAnswer): boolean {
   const { checks, leaderId } = health as AdminResult<'cluster.health'>;

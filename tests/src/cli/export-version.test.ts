@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { CliWorld } from '../../support/worlds/cli-world.ts';
 
-it('an export has version 2 only while balanceTotals is off', async () => {
+it('an export has version 2, and says whether balanceTotals is on', async () => {
   const world = await CliWorld.start();
   const exportWith = async (value: boolean) => {
     await world.cli(`placement policy balanceTotals=${value}`);
@@ -9,5 +9,5 @@ it('an export has version 2 only while balanceTotals is off', async () => {
     return [version, policy.balanceTotals];
   };
   expect(await exportWith(false)).toEqual([2, false]);
-  expect(await exportWith(true)).toEqual([1, undefined]);
+  expect(await exportWith(true)).toEqual([2, true]);
 });

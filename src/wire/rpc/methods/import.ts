@@ -17,7 +17,6 @@ import {
 import { inTurns } from '../../../platform/slices.ts';
 import { openSession } from './session.ts';
 import { defineRead, defineWrite } from '../method.ts';
-import { asFirstVersion } from '../../../../placement/model/index.ts';
 
 /** The most bytes in one part of an import, as JSON. */
 const MAX_IMPORT_PART_BYTES = 256 * 1024;
@@ -34,9 +33,9 @@ const exported = defineRead({
   params: {
     version: z
       .int()
-      .min(1)
-      .default(1)
-      .describe("the newest format that the caller reads; 1 lacks the policy's `balanceTotals`"),
+      .min(2, 'must be at least 2, since format 1 lacks settings of the policy')
+      .default(2)
+      .describe('the newest format that the caller reads, at least 2'),
   },
   answer: {
     cluster: z
@@ -52,15 +51,14 @@ const exported = defineRead({
       .describe('the cluster file'),
   },
   http: { verb: 'GET', path: '/export' },
-  async handler(context, { version }) {
+  async handler(context) {
     const { node, clock } = context;
     // Only the leader's clock advances cluster time. Without a leader this node's last value is used.
     const nowMs = await context.askLeader('cluster.time', {}).catch(() => node.clusterTimeMs());
     await context.admitLarge();
     const { revision } = node.state;
     const steps = exportCluster(node.state, z.int().parse(nowMs));
-    const cluster = await inTurns(steps, clock);
-    return { revision, cluster: version === 1 ? asFirstVersion(cluster) : cluster };
+    return { revision, cluster: await inTurns(steps, clock) };
   },
 });
 

@@ -32,20 +32,10 @@ describe('an admin client', () => {
 
   it('asks for an export in the newest format that it reads, unless the caller names one', async () => {
     const { node, client, ended, param } = admin();
-    node.always['export'] = { cluster: { version: 1, policy: {} } };
+    node.always['export'] = { cluster: { version: 2, policy: {} } };
     await ended(client.call('export'));
-    await ended(client.call('export', { version: 1 }));
-    expect(param('export', 'version')).toEqual([2, 1]);
-  });
-
-  it('gets an export from a node that knows only the first format', async () => {
-    const { node, client, ended, param } = admin();
-    node.always['export'] = { cluster: { version: 1, policy: {} } };
-    node.next('export', 'invalid_argument');
-    expect(await ended(client.call('export'))).toHaveProperty('revision');
-    node.next('export', 'invalid_argument');
-    expect(await ended(client.call('export', { version: 1 }))).toHaveProperty('revision');
-    expect(param('export', 'version')).toEqual([2, undefined, 1, undefined]);
+    await ended(client.call('export', { version: 3 }));
+    expect(param('export', 'version')).toEqual([2, 3]);
   });
 
   it('moves on by one node, however many calls fail there', async () => {

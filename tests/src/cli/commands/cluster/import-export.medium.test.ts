@@ -37,7 +37,7 @@ describe('import and export', () => {
     const { out } = await cli(['export']);
     const file = JSON.parse(out) as Record<string, unknown>;
     expect(file).toMatchObject({
-      version: 1,
+      version: 2,
       brokers: [
         { id: 'b1', lifecycle: 'live' },
         { id: 'b2', weight: 3 },
