@@ -6,5 +6,5 @@ export { createSystemClock } from './platform/clock.ts';
 export { createSystemRandom } from './platform/random.ts';
 export { createWebSocketNet } from './platform/net/websocket-net.ts';
 export { createLevelDisk } from './platform/disk/leveldb-disk.ts';
-export { createLogger, SILENT_LOGGER, type Logger } from './platform/logging/logger.ts';
+export { createLogger, type Logger } from './platform/logging/logger.ts';
 export { VERSION } from './version.ts';

@@ -6,7 +6,8 @@
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { RpcLink } from '../../src/client/admin/admin-link.ts';
-import { createSystemClock, createWebSocketNet, withTls, type AdminResult } from '../../src/client/index.ts';
+import { createSystemClock, createWebSocketNet, type AdminResult } from '../../src/client/index.ts';
+import { withTls } from '../../src/platform/tls/tls.ts';
 import { Bell } from '../../tests/support/fakes/bell.ts';
 import { Cluster, until } from '../../tests/support/processes/cluster.ts';
 import { credentialsIn, initSecrets, securedEnv } from '../../tests/support/processes/secured-cluster.ts';

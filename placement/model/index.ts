@@ -44,6 +44,5 @@ export * from './shard/row.ts';
 export * from './shard/step.ts';
 export * from './shard/write.ts';
 export * from './snapshot.ts';
-export * from './deprecated.ts';
 export { hasWorkerLabel, worksOn } from './broker/workers.ts';
 export { asOf } from './fields/as-of.ts';

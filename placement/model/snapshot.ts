@@ -95,12 +95,6 @@ export interface Reports {
   readonly cannotLoad?: ReadonlyMap<string, readonly string[]>;
   /** The workers that no other worker has ever reached, and whose shards should therefore leave. Default: none. */
   readonly neverReached?: ReadonlySet<string>;
-  /** @deprecated It is ignored: no shard moves to test its loads. */
-  readonly triedElsewhere?: ReadonlyMap<string, string>;
-  /** @deprecated It is ignored: failed loads make no worker a last choice. */
-  readonly failLoads?: ReadonlySet<string>;
-  /** @deprecated It is ignored: no shard moves to test its loads. */
-  readonly experimentEndedAtMs?: number;
   /** The shards whose worker cannot save them yet, because it saves others first or its `check` fails. They stay for now. Default: none. */
   readonly savedLater?: ReadonlySet<string>;
   /**

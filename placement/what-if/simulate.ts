@@ -15,18 +15,16 @@ import {
   resourceFields,
   type FieldTable,
   raisedLosses,
-  wholePolicy,
   type ZoneRisk,
 } from '../model/index.ts';
 import { measureLevels } from '../layout/index.ts';
-import { plan, planCluster } from '../plan.ts';
+import { plan, planCluster } from '../plan/plan.ts';
 import { Planner } from '../planner.ts';
 import type { Cluster } from '../walk/index.ts';
 import { applyAction, EventRefused, type WhatIfAction, type WhatIfRows } from './events.ts';
 import { type WhatIfObserver, WhatIfCluster, type WhatIfMove } from './cluster.ts';
 import { finishShutdowns } from './departures.ts';
 import { OutageLog, type Outage } from './outages.ts';
-import { checkOlderPlanner, type OlderPlanner } from './deprecated.ts';
 
 /** The most passes in one phase, unless the caller sets another limit. */
 export const DEFAULT_MAX_PASSES = 100_000;
@@ -56,8 +54,8 @@ export interface WhatIfEvent {
 /** What is simulated, and for how long at most. */
 export interface SimulateOptions {
   readonly events: readonly WhatIfEvent[];
-  /** The most passes in one phase. */
-  readonly maxPasses: number;
+  /** The most passes in one phase. Default: 100,000. */
+  readonly maxPasses?: number | undefined;
   readonly observer?: WhatIfObserver | undefined;
 }
 
@@ -114,17 +112,17 @@ export interface Simulation {
  */
 export function simulate(
   file: ClusterFile,
-  { events: given, maxPasses, observer }: SimulateOptions,
-  plannerOf?: ((rows: Cluster) => Pick<Planner, 'pass'>) | OlderPlanner,
+  { events: given, maxPasses = DEFAULT_MAX_PASSES, observer }: SimulateOptions,
+  plannerOf: (rows: Cluster) => Pick<Planner, 'pass'> = (rows) => new Planner(rows),
 ): Simulation {
-  if (typeof plannerOf !== 'function') checkOlderPlanner(plannerOf);
-  const cluster = new WhatIfCluster(whole(file));
+  checkWhole(file);
+  const cluster = new WhatIfCluster(file);
   const log = new OutageLog(cluster);
   cluster.observer = (change, timeMs) => {
     log.note(change);
     observer?.(change, timeMs);
   };
-  const planner = typeof plannerOf === 'function' ? plannerOf(cluster) : new Planner(cluster);
+  const planner = plannerOf(cluster);
   const phases: Phase[] = [];
   const events = [null, ...given];
   for (const [i, event] of events.entries()) {
@@ -169,23 +167,14 @@ export function simulate(
  * @example
  * const { moves } = planFile(parseClusterFile(await readFile('cluster.json', 'utf8')));
  */
-export function planFile(
-  file: ClusterFile,
-  planner?: OlderPlanner,
-): Plan & { readonly later: readonly DueRow[] } {
-  checkOlderPlanner(planner);
-  const cluster = new WhatIfCluster(whole(file));
+export function planFile(file: ClusterFile): Plan & { readonly later: readonly DueRow[] } {
+  checkWhole(file);
+  const cluster = new WhatIfCluster(file);
   cluster.beginPass();
   const snapshot = cluster.snapshot();
   const due = new DueLater(snapshot);
   if (due.needsAssignments) for (const row of snapshot.assignments) due.add(row);
   return Object.assign(planCluster(cluster, snapshot, cluster.reports()), { later: due.list() });
-}
-
-function whole(given: ClusterFile): ClusterFile {
-  const file = { ...given, policy: wholePolicy(given.policy) };
-  checkWhole(file);
-  return file;
 }
 
 function happen(cluster: WhatIfCluster, event: WhatIfEvent, number: number): WhatIfStep[] {

@@ -1,6 +1,6 @@
 import { createServer, type IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { joinCluster, stateByKey, type JoinedWorker, type KeyedState } from '../../src/client/index.ts';
+import { joinCluster, stateByKey, type Worker, type KeyedState } from '../../src/client/index.ts';
 import type { EvenkeelError } from '../../src/errors.ts';
 import { within } from '../../src/platform/waits.ts';
 import type { Machines } from '../mistakes/machines.ts';
@@ -29,7 +29,7 @@ interface Cart extends Pick<Claim, 'epoch' | 'sequence'> {
 export interface Pod {
   readonly id: string;
   readonly release: string;
-  readonly worker: JoinedWorker<string, KeyedState<Cart>>;
+  readonly worker: Worker<string, KeyedState<Cart>>;
   /** What the worker has reported. */
   readonly errors: readonly EvenkeelError[];
   readonly referee: Referee;

@@ -1,36 +1,17 @@
-export { AdminClient, DEFAULT_CALL_TIMEOUT_MS, type AdminClientOptions } from './admin/admin-client.ts';
-export type { AdminAnswer, Notification } from './admin/admin-link.ts';
+export { AdminClient, type AdminClientOptions } from './admin/admin-client.ts';
+export type { AdminAnswer } from './admin/admin-link.ts';
 export type { AdminArguments, AdminMethod, AdminParams, AdminResult } from './admin/admin-methods.ts';
-export { AdminWatch, type AdminWatchOptions } from './admin/admin-watch.ts';
 export { BrokerClient } from './session/broker-client.ts';
 export type { BrokerClientHandlers, BrokerClientOptions } from './session/broker-client-options.ts';
 export { ERRORS, EvenkeelError, type ErrorCode } from '../errors.ts';
 export { createSystemClock, type Clock, type Timer } from '../platform/clock.ts';
 export { createWebSocketNet } from '../platform/net/websocket-net.ts';
-export type {
-  Certificate,
-  Connection,
-  ConnectOptions,
-  DialTls,
-  Handshake,
-  Listener,
-  ListenOptions,
-  ListenTls,
-  Net,
-  RefusalKind,
-  Refused,
-  RotatingKeys,
-  Route,
-  TlsKeys,
-} from '../platform/net/net.ts';
-export { withTls } from '../platform/tls/tls.ts';
+export type { Net } from '../platform/net/net.ts';
 export { createSystemRandom, type Random } from '../platform/random.ts';
-export { BrokerView, type ViewUpdate } from './session/broker-view.ts';
-export { Lease, type LeaseTerms, type Moment } from './session/lease.ts';
+export type { BrokerView, ViewUpdate } from './session/broker-view.ts';
 export type { DiskHealth, Lifecycle } from '../../placement/model/index.ts';
 export type {
   BrokerAnswers,
-  BrokerPush,
   CopyReportMessage,
   HistoryPosition,
   Inventory,
@@ -43,9 +24,6 @@ export type {
   ShardResult,
   WatchedAssignment,
   WatchedBroker,
-  WatchedChange,
-  WatchedResource,
-  WatchedRun,
 } from '../protocol/index.ts';
 export type { StoreCount } from './session/store-count.ts';
 export type { TokenSource } from './connecting/token-source.ts';
@@ -54,7 +32,7 @@ export type { Closed, CloseOptions } from './session/shutdown.ts';
 export type { ConnectionOptions } from './connecting/connection-options.ts';
 export { shardOf } from './keys.ts';
 export { ownerHeaders, type Owner } from './owner.ts';
-export { joinCluster, type JoinedWorker, type Worker } from './worker/worker.ts';
+export { joinCluster, type Worker } from './worker/worker.ts';
 export type { WorkerEvent, WorkerMetric, WorkerState } from './worker/monitor.ts';
 export type {
   ActiveShard,
@@ -84,7 +62,7 @@ export type { Attempt, SendOptions } from './router/send.ts';
 export { startBroker, type Broker } from './kit/start-broker.ts';
 export type { BrokerOptions } from './kit/options.ts';
 export type { Appended, AppendOptions, ReadResult } from './kit/data-api.ts';
-export type { BrokerLog } from './kit/broker-options.ts';
+export type { BrokerLog, LocalCopy } from './kit/broker-options.ts';
 export type {
   Awaitable,
   BrokerStorage,
@@ -99,5 +77,3 @@ export type {
   StoredRecord,
 } from './kit/storage/storage.ts';
 export { storageChecks, type StorageCheck, type StorageCheckOptions } from './kit/storage/checks.ts';
-export type { LocalCopy } from './kit/broker-options.ts';
-export type { TrimmableBroker } from './kit/start-broker.ts';

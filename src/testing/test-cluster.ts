@@ -5,7 +5,7 @@ import {
   type AdminResult,
   type Router,
   type RouterOptions,
-  type JoinedWorker,
+  type Worker,
   type WorkerOptions,
 } from '../client/index.ts';
 import { parseResource, shardOf } from '../client/keys.ts';
@@ -48,7 +48,7 @@ export interface TestCluster {
   /** Works like `joinCluster`, with this cluster in place of the connection options. You can pass it on as a function. */
   readonly join: <Name extends string, State = undefined, Prepared = unknown>(
     options: WorkerOptions<Name, State, Prepared>,
-  ) => Promise<JoinedWorker<Name, State>>;
+  ) => Promise<Worker<Name, State>>;
   /** Works like `connectRouter`. The router closes with the cluster. */
   readonly router: (options?: Pick<RouterOptions, 'resources' | 'timeoutMs' | 'onError'>) => Promise<Router>;
   /**
@@ -154,7 +154,7 @@ class LocalCluster implements TestCluster {
 
   readonly join = async <Name extends string, State, Prepared>(
     options: WorkerOptions<Name, State, Prepared>,
-  ): Promise<JoinedWorker<Name, State>> => {
+  ): Promise<Worker<Name, State>> => {
     await this.#parts.checkClock?.();
     const host = { ...this.#connection, onStateChange: () => this.#pause(false) };
     const { session, control } = createTestWorker(options as WorkerOptions<Name, State>, host);

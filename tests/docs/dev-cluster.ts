@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { DEFAULT_POLICY } from '../../placement/index.ts';
+import { DEFAULT_POLICY } from '../../placement/model/index.ts';
 import type { AdminClient } from '../../src/client/index.ts';
 import { Process, until } from '../support/processes/cluster.ts';
 import { adminOf, credentialsIn } from '../support/processes/secured-cluster.ts';

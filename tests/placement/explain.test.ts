@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { explainShard } from '../../placement/explain.ts';
-import { plan } from '../../placement/plan.ts';
+import { explainShard } from '../../placement/plan/explain.ts';
+import { plan } from '../../placement/plan/plan.ts';
 import { layoutHeader, staged } from '../support/rows.ts';
 import { NO_REPORTS } from './support/rows.ts';
 import {

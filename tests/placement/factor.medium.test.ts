@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { plan, simulate, type Phase } from '../../placement/index.ts';
+import { simulate, type Phase } from '../../placement/index.ts';
+import { plan } from '../../placement/plan/index.ts';
 import type { ZonePolicy, ClusterFile } from '../../placement/model/index.ts';
 import { assignment, broker, brokers, clusterOf, NO_REPORTS, resource, snapshot } from './support/rows.ts';
 import { copiesOf } from './support/trials.ts';

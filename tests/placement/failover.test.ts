@@ -1,11 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import {
-  failover,
-  type Assignment,
-  type Broker,
-  type Reports,
-  type Resource,
-} from '../../placement/index.ts';
+import type { Assignment, Broker, Reports, Resource } from '../../placement/index.ts';
+import { failover } from '../../placement/failover.ts';
 import { assignment, broker, NO_REPORTS, resource, snapshot } from './support/rows.ts';
 import { staged } from '../support/rows.ts';
 import { DOWN, other, reportsOf, snapshotOf } from './support/scene.ts';

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { failover, Planner, simulate, type ClusterFile, type Phase } from '../../placement/index.ts';
+import { Planner, simulate, type ClusterFile, type Phase } from '../../placement/index.ts';
+import { failover } from '../../placement/failover.ts';
 import { scaled } from '../support/scale.ts';
 import { randomCluster } from './support/random-cluster.ts';
 import { assignment, broker, brokers, clusterOf, NO_REPORTS, resource, snapshot } from './support/rows.ts';

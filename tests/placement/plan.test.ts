@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { plan } from '../../placement/index.ts';
+import { plan } from '../../placement/plan/index.ts';
 import type { Move, Plan, Reports } from '../../placement/model/index.ts';
 import { assignment, broker, brokers, NO_REPORTS, resource, snapshot } from './support/rows.ts';
 

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { plan, simulate, type ClusterFile, type Phase } from '../../placement/index.ts';
+import { simulate, type ClusterFile, type Phase } from '../../placement/index.ts';
+import { plan } from '../../placement/plan/index.ts';
 import { fewestMoves } from './oracle.ts';
 import { scaled } from '../support/scale.ts';
 import {

@@ -1,4 +1,4 @@
-import type { Field, FieldTable, Shape } from '../../placement/index.ts';
+import type { Field, FieldTable, Shape } from '../../placement/model/index.ts';
 
 /** The table of a noun's fields for the documentation, one line for each field. */
 export function tableOf(fields: FieldTable): string {

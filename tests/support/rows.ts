@@ -5,16 +5,16 @@ import {
   moveFields,
   registrationFields,
   resourceFields,
-  type Assignment,
-  type Broker,
   type BrokerRegistration,
   type DecidedAssignment,
   type FieldTable,
   type LayoutHeader,
   type Move,
-  type Resource,
   type ValueOf,
-} from '../../placement/index.ts';
+  type Assignment,
+  type Broker,
+  type Resource,
+} from '../../placement/model/index.ts';
 import type { AssignmentRow } from '../../src/state/index.ts';
 
 type Defaults<T> = {

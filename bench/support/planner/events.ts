@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type * as Placement from '../../../placement/index.ts';
 import type { LayoutHeader, PlacementSnapshot, Resource } from '../../../placement/model/index.ts';
+import type * as Plans from '../../../placement/plan/index.ts';
 import type * as Simulated from '../../../placement/what-if/index.ts';
 import { built, THIS_BUILD } from '../built.ts';
 import { median } from '../load.ts';
@@ -84,7 +85,7 @@ async function balancedCluster(
   { brokers, sizes, isService, zones }: Event,
   shards: number,
 ): Promise<PlacementSnapshot> {
-  const { plan } = await built<typeof Placement>('placement/index.js');
+  const { plan } = await built<typeof Plans>('placement/plan/index.js');
   const shape = { name: '', brokers, streams: 1, shards: 1, caches: 0 };
   const [stream] = resourcesOf(shape);
   const resources: Resource[] = [];

@@ -3,7 +3,7 @@ import {
   type Assignment,
   type Resource,
   type PlacementSnapshot,
-} from '../../../placement/index.ts';
+} from '../../../placement/model/index.ts';
 import { brokersOf, NOW_MS, resourcesOf, skewed, withBroker, withDead, type Layout } from './layouts.ts';
 
 /** A measured pass and the state before it. */

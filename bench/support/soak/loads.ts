@@ -1,5 +1,6 @@
 /** The traffic of the soak: admin writes, appends, and workers, watchers and streams that come and go. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import type * as Watch from '../../../src/client/admin/admin-watch.ts';
 import type * as Client from '../../../src/client/index.ts';
 import { Watcher } from '../../../tests/support/clients/watcher.ts';
 import { until } from '../../../tests/support/processes/cluster.ts';
@@ -90,7 +91,8 @@ function workers(fleet: Fleet): LoadPlan {
 
 async function watchChanges(endpoint: string): Promise<void> {
   let changes = 0;
-  const watch = new client.AdminWatch({
+  const { AdminWatch } = await built<typeof Watch>('src/client/admin/admin-watch.js');
+  const watch = new AdminWatch({
     endpoints: [endpoint],
     onNotification: ({ method }) => void (method === 'watch.changes' && changes++),
   });

@@ -1,5 +1,5 @@
 import type { Levels } from '../../../placement/model/index.ts';
-import { AdminWatch } from '../../client/index.ts';
+import { AdminWatch } from '../../client/admin/admin-watch.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { PlacementStatus } from '../../node/index.ts';
 import type { LoadFigures } from '../../views/index.ts';

@@ -10,6 +10,8 @@ import {
 import { FLAG, FUNCTION, required, TEXT, wholeNumber, type Rules } from '../connecting/option-checks.ts';
 import { readTokenWithin } from '../connecting/token-source.ts';
 
+export type { Notification };
+
 const CONNECT_TIMEOUT_MS = 2_000;
 const ANSWER_TIMEOUT_MS = 10_000;
 const RETRY_MS = 250;

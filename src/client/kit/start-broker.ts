@@ -54,10 +54,6 @@ export interface Broker {
    * @param options `drain`, true by default: first waits until other brokers have taken all its copies.
    */
   leave(options?: { readonly drain?: boolean | undefined }): Promise<void>;
-}
-
-/** A `Broker` whose old records you can give up. */
-export interface TrimmableBroker extends Broker {
   /** Returns the broker's copies, whether it leads or follows them. */
   copies(): LocalCopy[];
   /**
@@ -81,7 +77,7 @@ export interface TrimmableBroker extends Broker {
  * const broker = await startBroker({ id: 'b1', clusterId: 'dev', storage });
  * const { offset } = await broker.append('stream:orders/0', [Buffer.from('hello')]);
  */
-export async function startBroker(options: BrokerOptions): Promise<TrimmableBroker> {
+export async function startBroker(options: BrokerOptions): Promise<Broker> {
   checkBrokerOptions(options);
   const { id, timeoutMs = DEFAULT_JOIN_MS, log = createWarningLog(id) } = options;
   const { net: controlNet, ...connecting } = resolveConnecting(options);

@@ -13,7 +13,7 @@ import type {
 } from '../../protocol/index.ts';
 import type { ViewUpdate } from './broker-view.ts';
 import { CONNECTION_RULES, type ConnectionOptions } from '../connecting/connection-options.ts';
-import { DURATION, FLAG, FUNCTION, OBJECT, required, TEXT, type Rules } from '../connecting/option-checks.ts';
+import { FLAG, FUNCTION, OBJECT, required, TEXT, type Rules } from '../connecting/option-checks.ts';
 import type { StoreCount } from './store-count.ts';
 import type { UnservedShard } from './unserved-report.ts';
 

@@ -34,7 +34,11 @@ export class BrokerView {
     return this.#highestEpoch;
   }
 
-  /** Adds a push to the view. Returns what changed; `null` until the last part of a snapshot has arrived. */
+  /**
+   * Adds a push to the view. Returns what changed; `null` until the last part of a snapshot has arrived.
+   *
+   * @internal
+   */
   take(push: BrokerPush): ViewUpdate | null {
     switch (push.type) {
       case 'watch.resync':

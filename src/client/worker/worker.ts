@@ -19,7 +19,7 @@ import type { WorkerMetric, WorkerState } from './monitor.ts';
 import { checkWork, type OwnedShard, type RunOptions, type Work, type WorkerOptions } from './options.ts';
 import { WorkerSession } from './session.ts';
 
-/** A process that owns some shards of its resources. {@link JoinedWorker} has all its calls. */
+/** A process that owns some shards of its resources. `joinCluster` returns it. */
 export interface Worker<Name extends string = string, State = undefined> {
   readonly id: string;
   /** What the worker is doing at this moment. */
@@ -117,10 +117,6 @@ export interface Worker<Name extends string = string, State = undefined> {
    *   `handOverMs` and `saveMs` together.
    */
   close(options?: { readonly timeoutMs?: number | undefined }): Promise<void>;
-}
-
-/** What `joinCluster` returns: a worker that can also take over a server, and end its process. */
-export interface JoinedWorker<Name extends string = string, State = undefined> extends Worker<Name, State> {
   /**
    * Routes the requests and upgrades of a server by key, before its listeners see them. Only the owner's listeners get a
    * request, so middleware runs once. A hand-over waits until the response ends, and cuts it off after `handOverMs`.
@@ -163,7 +159,7 @@ export interface JoinedWorker<Name extends string = string, State = undefined> e
  */
 export async function joinCluster<Name extends string, State = undefined, Prepared = unknown>(
   options: WorkerOptions<Name, State, Prepared>,
-): Promise<JoinedWorker<Name, State>> {
+): Promise<Worker<Name, State>> {
   const session = new WorkerSession(options as WorkerOptions<Name, State>);
   await session.join();
   return createWorker(options.id, session);
@@ -173,7 +169,7 @@ export async function joinCluster<Name extends string, State = undefined, Prepar
 export function createWorker<Name extends string, State>(
   id: string,
   session: WorkerSession<Name, State>,
-): JoinedWorker<Name, State> {
+): Worker<Name, State> {
   let closing: Promise<void> | undefined;
   const close = (timeoutMs?: number, saveForMs?: number): Promise<void> =>
     (closing ??= session.close(timeoutMs, saveForMs));

@@ -1,4 +1,4 @@
-import type { Explanation } from '../../../placement/index.ts';
+import type { Explanation } from '../../../placement/plan/index.ts';
 import type { Plan } from '../../../placement/model/index.ts';
 import type { Postponement } from '../../node/index.ts';
 import type { PlanInput } from '../planner/messages.ts';

@@ -6,7 +6,8 @@ import {
   type InterimResult,
   type InterimScope,
 } from '../../../placement/walk/index.ts';
-import { plan, Planner } from '../../../placement/index.ts';
+import { Planner } from '../../../placement/index.ts';
+import { plan } from '../../../placement/plan/index.ts';
 import { runCurrent, standingPlan } from '../../../placement/meanwhile/index.ts';
 import type { AimRow, Plan, PlacementSnapshot, Step } from '../../../placement/model/index.ts';
 import type { StateView } from '../../state/index.ts';

@@ -7,7 +7,7 @@ import {
   type MoveRequest,
   type OperatorAnswer,
 } from '../../../placement/walk/index.ts';
-import { explainShard, plan, type Explanation } from '../../../placement/index.ts';
+import { explainShard, plan, type Explanation } from '../../../placement/plan/index.ts';
 import {
   resourceKey,
   splitShard,

@@ -1,6 +1,7 @@
 import { parentPort, receiveMessageOnPort, type MessagePort } from 'node:worker_threads';
 import { Cluster, interimPass, Pass } from '../../../placement/walk/index.ts';
-import { plan, Planner } from '../../../placement/index.ts';
+import { Planner } from '../../../placement/index.ts';
+import { plan } from '../../../placement/plan/index.ts';
 import { runCurrent, standingPlan } from '../../../placement/meanwhile/index.ts';
 import { withPulses } from '../../../placement/layout/index.ts';
 import {

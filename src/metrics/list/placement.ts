@@ -45,7 +45,11 @@ export const PLACEMENT_METRICS = [
       ),
     { urgency: URGENCIES },
   ),
-  gauge('resources_protected', 'Resources that are protected', ({ placement }) => placement.protectedResources),
+  gauge(
+    'resources_protected',
+    'Resources that are protected',
+    ({ placement }) => placement.protectedResources,
+  ),
   gauge(
     'placement_leaderless',
     'Shards without a serving leader, including shards not placed yet',

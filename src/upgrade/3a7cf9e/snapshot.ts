@@ -1,4 +1,4 @@
-import { DEFAULT_POLICY, type Policy } from '../../../placement/index.ts';
+import { DEFAULT_POLICY, type Policy } from '../../../placement/model/index.ts';
 import {
   ClusterState,
   EMPTY_HEADER,

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import * as placement from '../../../placement/index.ts';
-import { hasFeature } from '../../../placement/model/index.ts';
+import { DEFAULT_POLICY, hasFeature } from '../../../placement/model/index.ts';
 import { parseClusterFile, parseEvents } from '../../../src/cluster-file/library.ts';
 import { RELEASES, releasesFrom, type Release } from '../../support/fixtures.ts';
 import { Dice } from '../../support/fuzz/dice.ts';
@@ -101,7 +101,7 @@ export function testPlannersBeside(name: Release, clusterVersion: number): void 
       const old = await release.import<typeof placement>('placement/index.js');
       const options = { events: parseEvents(JSON.stringify([REBALANCE]), 'events'), maxPasses: 3_000 };
       const run = ({ simulate }: typeof placement, file: placement.ClusterFile, policy = {}) => {
-        const { phases } = simulate({ ...file, policy: { ...placement.DEFAULT_POLICY, ...policy } }, options);
+        const { phases } = simulate({ ...file, policy: { ...DEFAULT_POLICY, ...policy } }, options);
         return { end: phases.at(-1)!.cluster, moves: phases.flatMap(({ moves }) => moves) };
       };
       for (const { letters } of SEED_RACKS) {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Balance, layout, measureLevels } from '../../../placement/layout/index.ts';
-import { explainShard, plan } from '../../../placement/index.ts';
+import { explainShard, plan } from '../../../placement/plan/index.ts';
 import { operatorMove } from '../../../placement/walk/index.ts';
 import {
   withoutOptional,

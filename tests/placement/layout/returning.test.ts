@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { plan, simulate } from '../../../placement/index.ts';
+import { simulate } from '../../../placement/index.ts';
+import { plan } from '../../../placement/plan/index.ts';
 import { SCALE, scaled } from '../../support/scale.ts';
 import { assignment, broker, brokers, clusterOf, NO_REPORTS, resource, snapshot } from '../support/rows.ts';
 import { SEED } from '../support/seed.ts';

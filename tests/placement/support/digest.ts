@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto';
 import { isMainThread, parentPort } from 'node:worker_threads';
 import fc from 'fast-check';
-import { plan, simulate } from '../../../placement/index.ts';
+import { simulate } from '../../../placement/index.ts';
+import { plan } from '../../../placement/plan/index.ts';
 import { randomCluster } from './random-cluster.ts';
 import { NO_REPORTS, snapshot } from './rows.ts';
 

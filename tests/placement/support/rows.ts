@@ -5,7 +5,7 @@ import {
   type Policy,
   type Reports,
   type PlacementSnapshot,
-} from '../../../placement/index.ts';
+} from '../../../placement/model/index.ts';
 import { broker } from '../../support/rows.ts';
 
 export { assignment, broker, resource } from '../../support/rows.ts';

@@ -5,7 +5,8 @@ import {
   type ClusterFile,
   type PlacementSnapshot,
 } from '../../../placement/model/index.ts';
-import { plan, simulate, type Phase } from '../../../placement/index.ts';
+import { simulate, type Phase } from '../../../placement/index.ts';
+import { plan } from '../../../placement/plan/index.ts';
 import { staged } from '../../support/rows.ts';
 import { assignment, broker, brokers, clusterOf, NO_REPORTS, resource, snapshot } from '../support/rows.ts';
 

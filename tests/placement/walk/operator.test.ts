@@ -6,7 +6,7 @@ import {
   operatorMove,
   type MoveRequest,
 } from '../../../placement/walk/index.ts';
-import { explainShard } from '../../../placement/index.ts';
+import { explainShard } from '../../../placement/plan/index.ts';
 import type { Move, Assignment, Broker, Policy } from '../../../placement/model/index.ts';
 import { staged } from '../../support/rows.ts';
 import { assignment, broker, NO_REPORTS, resource, snapshot } from '../support/rows.ts';

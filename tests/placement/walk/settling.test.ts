@@ -9,7 +9,7 @@ import {
   type PlacementSnapshot,
   type Resource,
 } from '../../../placement/model/index.ts';
-import { plan } from '../../../placement/index.ts';
+import { plan } from '../../../placement/plan/index.ts';
 import { Cluster, decideSettling } from '../../../placement/walk/index.ts';
 import { assignment, broker, resource } from '../../support/rows.ts';
 

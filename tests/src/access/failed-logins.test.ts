@@ -7,7 +7,8 @@ import {
   MAX_DELAYED,
 } from '../../../src/access/failed-logins.ts';
 import { Guard, OPEN_ACCESS } from '../../../src/access/index.ts';
-import { createSystemClock, createSystemRandom, SILENT_LOGGER } from '../../../src/index.ts';
+import { createSystemClock, createSystemRandom } from '../../../src/index.ts';
+import { SILENT_LOGGER } from '../../../src/platform/logging/logger.ts';
 import { HarnessNode } from '../../support/fakes/admin-node.ts';
 
 /** A clock that stands still, notes each delay and ends it at once. */

@@ -7,7 +7,8 @@ import {
   REQUESTS_PER_TURN,
   Throttle,
 } from '../../../src/access/throttle.ts';
-import { createSystemClock, createSystemRandom, SILENT_LOGGER } from '../../../src/index.ts';
+import { createSystemClock, createSystemRandom } from '../../../src/index.ts';
+import { SILENT_LOGGER } from '../../../src/platform/logging/logger.ts';
 import type { Connection } from '../../../src/platform/net/net.ts';
 import { inSeries } from '../../../src/platform/semaphore.ts';
 import { Permit } from '../../../src/wire/rpc/limits/permit.ts';

@@ -2,7 +2,8 @@ import { registration } from '../../support/rows.ts';
 import { applyAll } from '../../support/apply-all.ts';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { plan, type Broker, type Snapshot } from '../../../placement/index.ts';
+import type { Broker, PlacementSnapshot } from '../../../placement/index.ts';
+import { plan } from '../../../placement/plan/index.ts';
 import { Machine } from '../../../src/apply/index.ts';
 import {
   COMMAND_VERSION,
@@ -21,7 +22,7 @@ import { Harness, importOf } from './harness.ts';
 import { assignment, importedBroker, replicated } from '../../support/rows.ts';
 import { SCALE, scaled } from '../../support/scale.ts';
 
-const snapshotOf = (state: StateView): Snapshot => ({
+const snapshotOf = (state: StateView): PlacementSnapshot => ({
   nowMs: state.timeMs,
   brokers: [...state.brokers.values()],
   resources: [...state.resources.values()],

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { DEFAULT_POLICY } from '../../../placement/index.ts';
+import { DEFAULT_POLICY } from '../../../placement/model/index.ts';
 import { exportCluster } from '../../../src/cluster-file/index.ts';
 import { encodeCommand, type Command } from '../../../src/command/index.ts';
 import { decodeSnapshot } from '../../../src/state/snapshot/snapshot.ts';

@@ -1,6 +1,6 @@
 import { applyAll } from '../../support/apply-all.ts';
 import type { Assignment, Broker, Resource } from '../../../placement/index.ts';
-import { DEFAULT_POLICY } from '../../../placement/index.ts';
+import { DEFAULT_POLICY } from '../../../placement/model/index.ts';
 import { Machine } from '../../../src/apply/index.ts';
 import {
   COMMAND_VERSION,

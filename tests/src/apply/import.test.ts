@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { drained } from '../../support/drained.ts';
-import { DEFAULT_POLICY } from '../../../placement/index.ts';
+import { DEFAULT_POLICY } from '../../../placement/model/index.ts';
 import { MAX_IMPORT_PARTS } from '../../../src/command/index.ts';
 import { exportCluster } from '../../../src/cluster-file/index.ts';
 import { MAX_STAGED_IMPORTS } from '../../../src/state/index.ts';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { malformed, resourceKey, splitShard } from '../../../placement/index.ts';
+import { malformed, resourceKey, splitShard } from '../../../placement/model/index.ts';
 import type { RowResult } from '../../../src/command/index.ts';
 import type { AssignmentRow, StateView } from '../../../src/state/index.ts';
 import { Harness } from './harness.ts';

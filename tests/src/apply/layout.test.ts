@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { AimRow, LayoutHeader } from '../../../placement/index.ts';
+import type { AimRow, LayoutHeader } from '../../../placement/model/index.ts';
 import type { Command } from '../../../src/command/index.ts';
 import { aimAt } from '../../placement/support/scene.ts';
 import { decided, layoutHeader, staged } from '../../support/rows.ts';

@@ -1,4 +1,4 @@
-import { MAX_COUNTER, resourceFields } from '../../../placement/index.ts';
+import { MAX_COUNTER, resourceFields } from '../../../placement/model/index.ts';
 import { applyAll } from '../../support/apply-all.ts';
 import fc from 'fast-check';
 import { Packr } from 'msgpackr';

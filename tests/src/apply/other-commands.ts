@@ -1,4 +1,4 @@
-import { DISK_HEALTHS, MODES } from '../../../placement/index.ts';
+import { DISK_HEALTHS, MODES } from '../../../placement/model/index.ts';
 import type { Command } from '../../../src/command/index.ts';
 import { aimAt } from '../../placement/support/scene.ts';
 import { layoutHeader, replicated } from '../../support/rows.ts';

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { Move } from '../../../placement/index.ts';
+import type { Move } from '../../../placement/model/index.ts';
 import { MAX_DETAIL_CHARS, MAX_PLACEMENT_ROWS, type RowResult } from '../../../src/command/index.ts';
 import { Harness } from './harness.ts';
 import { decided } from '../../support/rows.ts';

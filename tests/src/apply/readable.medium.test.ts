@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { DEFAULT_POLICY, MAX_COUNTER, type ClusterFile } from '../../../placement/index.ts';
+import { DEFAULT_POLICY, MAX_COUNTER, type ClusterFile } from '../../../placement/model/index.ts';
 import { workerLabel } from '../../../placement/model/broker/workers.ts';
 import { versionOf } from '../../../placement/model/features.ts';
 import { exportCluster, parseClusterFile } from '../../../src/cluster-file/index.ts';

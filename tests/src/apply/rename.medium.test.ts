@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { planFile, resourceKey, simulate, type ClusterFile } from '../../../placement/index.ts';
+import { planFile, simulate, type ClusterFile } from '../../../placement/index.ts';
+import { resourceKey } from '../../../placement/model/index.ts';
 import { exportCluster, parseEvents, readClusterFile } from '../../../src/cluster-file/index.ts';
 import { COMMAND_VERSION, encodeCommand, type Command } from '../../../src/command/index.ts';
 import { assignmentWithId, type Change } from '../../../src/state/index.ts';

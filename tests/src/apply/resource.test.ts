@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { DEFAULT_POLICY } from '../../../placement/index.ts';
+import { DEFAULT_POLICY } from '../../../placement/model/index.ts';
 import { commandProblem, type Command } from '../../../src/command/index.ts';
 import { Harness } from './harness.ts';
 import { decided, replicated } from '../../support/rows.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { DEFAULT_POLICY } from '../../../placement/index.ts';
+import { DEFAULT_POLICY } from '../../../placement/model/index.ts';
 import type { Entry } from '../../../raft/index.ts';
 import { Machine } from '../../../src/apply/index.ts';
 import { ROWS_PER_SLICE } from '../../../src/apply/machine.ts';

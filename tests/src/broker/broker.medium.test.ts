@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { Assignment, Resource } from '../../../placement/index.ts';
-import { DEFAULT_POLICY } from '../../../placement/index.ts';
+import { DEFAULT_POLICY } from '../../../placement/model/index.ts';
 import { BrokerWorld, type WorldBroker } from '../../support/worlds/broker-world.ts';
 import { DataClient } from '../../support/worlds/data-client.ts';
 import { assignment, broker, resource } from '../../support/rows.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { DEFAULT_POLICY } from '../../../placement/index.ts';
+import { DEFAULT_POLICY } from '../../../placement/model/index.ts';
 import { parseClusterFile, readClusterFile } from '../../../src/cluster-file/index.ts';
 import { EvenkeelError } from '../../../src/errors.ts';
 import { broker } from '../../support/rows.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { MAX_COUNTER, type Assignment, type Broker } from '../../../placement/index.ts';
+import { MAX_COUNTER, type Assignment, type Broker } from '../../../placement/model/index.ts';
 import { clusterProblem, MAX_BROKERS, type ClusterRows } from '../../../src/command/index.ts';
 import { aimAt } from '../../placement/support/scene.ts';
 import { assignment, broker, resource } from '../../support/rows.ts';

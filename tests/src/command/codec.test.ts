@@ -1,6 +1,6 @@
 import { Packr } from 'msgpackr';
 import { describe, expect, it } from 'vitest';
-import { DEFAULT_POLICY } from '../../../placement/index.ts';
+import { DEFAULT_POLICY } from '../../../placement/model/index.ts';
 import {
   COMMAND_VERSION,
   decodeCommand,

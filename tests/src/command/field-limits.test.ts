@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { MAX_COUNTER, type FieldTable } from '../../../placement/index.ts';
+import { MAX_COUNTER, type FieldTable } from '../../../placement/model/index.ts';
 import { fieldLimitProblem } from '../../../src/command/field-limits.ts';
 
 const move = { startedAtMs: { type: 'counter' } } as const satisfies FieldTable;

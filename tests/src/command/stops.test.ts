@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { MAX_COUNTER, type Stop } from '../../../placement/index.ts';
+import { MAX_COUNTER, type Stop } from '../../../placement/model/index.ts';
 import { stopsProblem } from '../../../src/command/index.ts';
 import { cancelled, paused } from '../../placement/support/scene.ts';
 import { broker, resource } from '../../support/rows.ts';

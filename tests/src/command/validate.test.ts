@@ -2,12 +2,12 @@ import { expect, it } from 'vitest';
 import {
   DEFAULT_POLICY,
   MAX_COUNTER,
-  type Broker,
   type BrokerRegistration,
   type Override,
+  type Broker,
   type Policy,
   type Resource,
-} from '../../../placement/index.ts';
+} from '../../../placement/model/index.ts';
 import { commandProblem, type Command, type ResourcePatch } from '../../../src/command/index.ts';
 import { aimAt } from '../../placement/support/scene.ts';
 import { broker, decided, registration, resource } from '../../support/rows.ts';

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { withCancellation } from '../../../placement/index.ts';
+import { withCancellation } from '../../../placement/model/index.ts';
 import { cancelAll } from '../../../src/control/cancel-all.ts';
 import { shardKeys } from '../../support/fakes/hand-state.ts';
 import { outcomeOf } from '../../support/fakes/outcome.ts';

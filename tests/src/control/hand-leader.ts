@@ -1,4 +1,4 @@
-import type { AimRow, Step } from '../../../placement/index.ts';
+import type { AimRow, Step } from '../../../placement/model/index.ts';
 import type { Command, ProposeOptions } from '../../../src/command/index.ts';
 import {
   DEFAULT_BROKER_TIMINGS,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { DEFAULT_POLICY } from '../../../placement/index.ts';
+import { DEFAULT_POLICY } from '../../../placement/model/index.ts';
 import { BrokerWorld } from '../../support/worlds/broker-world.ts';
 import { importOf } from '../apply/harness.ts';
 import { assignment, importedBroker, replicated, staged } from '../../support/rows.ts';

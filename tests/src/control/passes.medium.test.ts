@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { DEFAULT_POLICY, type Step } from '../../../placement/index.ts';
+import { DEFAULT_POLICY, type Step } from '../../../placement/model/index.ts';
 import type { PlacementRow, RowResult } from '../../../src/command/index.ts';
 import { InlinePlanner, type OpenPlan, type PlanSummary } from '../../../src/control/index.ts';
 import { inWriteOrder } from '../../../src/control/planner/write-order.ts';

@@ -6,7 +6,7 @@ import {
   MAX_PLACEMENT_ENTRY_BYTES,
   type PlacementRow,
 } from '../../../src/command/index.ts';
-import { type AimRow, type Cause } from '../../../placement/index.ts';
+import type { AimRow, Cause } from '../../../placement/model/index.ts';
 import {
   generateEntries,
   ROWS_PER_ENTRY,

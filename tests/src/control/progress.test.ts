@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { WAITS, type StoppedMoves } from '../../../placement/index.ts';
+import { WAITS, type StoppedMoves } from '../../../placement/model/index.ts';
 import { reportProgress, reportStatus } from '../../../src/control/progress.ts';
 import { layoutHeader, staged } from '../../support/rows.ts';
 import { HandLeader, NOTHING_LEFT, type HandPlan } from './hand-leader.ts';

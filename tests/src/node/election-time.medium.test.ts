@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { MAX_STOPPING_MS } from '../../../placement/index.ts';
+import { MAX_STOPPING_MS } from '../../../placement/model/index.ts';
 import { ServiceWorld } from '../../support/worlds/service-world.ts';
 
 /** Shorter than the time between two entries that only store the time, so that no entry hides a loss. */

@@ -1,5 +1,5 @@
 import { beforeEach, expect, it } from 'vitest';
-import { DEFAULT_POLICY, renamed, type Broker } from '../../../placement/index.ts';
+import { DEFAULT_POLICY, renamed, type Broker } from '../../../placement/model/index.ts';
 import { ClusterState, decodeSnapshot, encodeSnapshot, type StateView } from '../../../src/state/index.ts';
 import { aimAt, DOWN, joining, SHARD } from '../../placement/support/scene.ts';
 import { assignmentRow, broker, layoutHeader, registration, resource, staged } from '../../support/rows.ts';

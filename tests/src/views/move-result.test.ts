@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { Move } from '../../../placement/index.ts';
+import type { Move } from '../../../placement/model/index.ts';
 import { moveResult } from '../../../src/views/index.ts';
 import { assignment } from '../../support/rows.ts';
 

@@ -1,4 +1,4 @@
-import { isOptional, type ClusterFile, type Plan } from '../../../placement/index.ts';
+import { isOptional, type ClusterFile, type Plan } from '../../../placement/model/index.ts';
 
 /**
  * The parts of a plan that a cluster and its export agree on: all but the time of its steps. An export without a

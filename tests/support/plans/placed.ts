@@ -1,4 +1,4 @@
-import { resourceKey, splitShard } from '../../../placement/index.ts';
+import { resourceKey, splitShard } from '../../../placement/model/index.ts';
 import type { BrokerWorld } from '../worlds/broker-world.ts';
 import { decided, resource } from '../rows.ts';
 

@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { SecurityDirectory } from '../../../src/cli/commands/security/directory.ts';
-import { AdminClient, createSystemClock, createWebSocketNet, withTls } from '../../../src/client/index.ts';
+import { AdminClient, createSystemClock, createWebSocketNet } from '../../../src/client/index.ts';
+import { withTls } from '../../../src/platform/tls/tls.ts';
 
 /** Does what `security init` does for the members n1, n2 and n3 of a `Cluster`. */
 export async function initSecrets(directory: string): Promise<void> {

@@ -1,6 +1,6 @@
 import pg from 'pg';
 import { afterAll, onTestFinished, type TestContext } from 'vitest';
-import type { EvenkeelError, JoinedWorker } from '../../../src/client/index.ts';
+import type { EvenkeelError, Worker } from '../../../src/client/index.ts';
 import {
   createTables,
   postgresStore,
@@ -53,7 +53,7 @@ export async function startCarts(
   await createTables(pool, { schema: options.schema });
   const cluster = await startTestCluster({ leaseMs: 8_000, timeoutMs: 100_000 });
   onTestFinished(() => cluster.close());
-  const workers: JoinedWorker<'carts' | 'profiles', Documents<Cart>>[] = [];
+  const workers: Worker<'carts' | 'profiles', Documents<Cart>>[] = [];
   const ownerOf = (key: string, resource: 'carts' | 'profiles' = 'carts') =>
     workers.find((worker) => worker.owns(resource, key) !== null)!;
   const service = {

@@ -1,5 +1,4 @@
-import { AdminWatch } from '../../../client/admin/admin-watch.ts';
-import type { Notification } from '../../../client/index.ts';
+import { AdminWatch, type Notification } from '../../../client/admin/admin-watch.ts';
 import { parseCount } from '../../framework/arguments.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { addConnectionOptions, resolveConnection } from '../../framework/connection.ts';

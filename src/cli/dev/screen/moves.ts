@@ -1,5 +1,5 @@
 import { splitShard, type Assignment, type Levels, type Reason } from '../../../../placement/model/index.ts';
-import type { Notification } from '../../../client/index.ts';
+import type { Notification } from '../../../client/admin/admin-watch.ts';
 import { moveResult } from '../../../views/index.ts';
 
 export interface ShownMove {

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { plan, simulate, type Assignment, type ClusterFile } from '../../../../placement/index.ts';
+import { simulate, type Assignment, type ClusterFile } from '../../../../placement/index.ts';
+import { plan } from '../../../../placement/plan/index.ts';
 import { layout } from '../../../../placement/layout/index.ts';
 import { objectiveList } from '../../../../placement/model/index.ts';
 import { scaled } from '../../../support/scale.ts';

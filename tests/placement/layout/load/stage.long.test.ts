@@ -1,11 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import {
-  explainShard,
-  planFile,
-  simulate,
-  type ClusterFile,
-  type Policy,
-} from '../../../../placement/index.ts';
+import { planFile, simulate, type ClusterFile, type Policy } from '../../../../placement/index.ts';
+import { explainShard } from '../../../../placement/plan/index.ts';
 import { measureLoadRatios } from '../../../../placement/layout/index.ts';
 import { MAX_COUNTER } from '../../../../placement/model/index.ts';
 import { parseEvents } from '../../../../src/cluster-file/index.ts';

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { plan, type ClusterFile, type Plan } from '../../../../placement/index.ts';
+import type { ClusterFile, Plan } from '../../../../placement/index.ts';
+import { plan } from '../../../../placement/plan/index.ts';
 import {
   assignment,
   broker,

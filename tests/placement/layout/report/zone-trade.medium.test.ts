@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { plan, type PlacementSnapshot, type Policy } from '../../../../placement/index.ts';
+import type { PlacementSnapshot, Policy } from '../../../../placement/index.ts';
+import { plan } from '../../../../placement/plan/index.ts';
 import { measureLevels } from '../../../../placement/layout/index.ts';
 import { riskSentences } from '../../../../placement/model/index.ts';
 import { previewLayout } from '../../../../src/control/planner/questions.ts';

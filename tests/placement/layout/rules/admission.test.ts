@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Capacity } from '../../../../placement/layout/rules/admission.ts';
-import { plan } from '../../../../placement/index.ts';
+import { plan } from '../../../../placement/plan/index.ts';
 import { assignment, broker, NO_REPORTS, resource, snapshot } from '../../support/rows.ts';
 import { SEED } from '../../support/seed.ts';
 

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { MAX_COUNTER } from '../../../../placement/index.ts';
+import { MAX_COUNTER } from '../../../../placement/model/index.ts';
 import { registerBroker } from '../../../../src/apply/brokers/lifecycle.ts';
 import { MAX_BROKERS } from '../../../../src/command/index.ts';
 import { ClusterState } from '../../../../src/state/index.ts';

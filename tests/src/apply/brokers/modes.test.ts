@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { ClusterFile, Mode, Override } from '../../../../placement/index.ts';
+import type { Mode, Override, ClusterFile } from '../../../../placement/model/index.ts';
 import { exportCluster } from '../../../../src/cluster-file/index.ts';
 import type { Command } from '../../../../src/command/index.ts';
 import { brokersToForget } from '../../../../src/control/upkeep/forget.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { resourceFields, type Resource } from '../../../../placement/index.ts';
+import { resourceFields, type Resource } from '../../../../placement/model/index.ts';
 import { differences } from '../../../../src/apply/history/differences.ts';
 import { resource } from '../../../support/rows.ts';
 

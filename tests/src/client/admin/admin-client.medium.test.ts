@@ -1,12 +1,7 @@
 import { afterEach, beforeEach, describe, expect, expectTypeOf, it } from 'vitest';
 import type { Assignment } from '../../../../placement/index.ts';
-import {
-  AdminClient,
-  AdminWatch,
-  type AdminParams,
-  type AdminResult,
-  type Notification,
-} from '../../../../src/client/index.ts';
+import { AdminClient, type AdminParams, type AdminResult } from '../../../../src/client/index.ts';
+import { AdminWatch, type Notification } from '../../../../src/client/admin/admin-watch.ts';
 import { createSystemClock } from '../../../../src/platform/clock.ts';
 import { EvenkeelError } from '../../../../src/errors.ts';
 import { createWebSocketNet } from '../../../../src/platform/net/websocket-net.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { AdminWatch } from '../../../../src/client/index.ts';
+import { AdminWatch } from '../../../../src/client/admin/admin-watch.ts';
 import type { Connection, Net } from '../../../../src/platform/net/net.ts';
 import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 import { gapsOf, outcomeOf } from '../../../support/fakes/scripted-net.ts';

@@ -8,8 +8,8 @@ import {
   createSystemClock,
   createWebSocketNet,
   joinCluster,
-  withTls,
 } from '../../../../src/client/index.ts';
+import { withTls } from '../../../../src/platform/tls/tls.ts';
 import { writeProfiles } from '../../../../src/client/connecting/profiles.ts';
 import { SecuredNodes } from '../../../support/worlds/secured-nodes.ts';
 

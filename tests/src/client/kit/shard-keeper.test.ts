@@ -9,7 +9,7 @@ import { COPY_PATH, COPY_SUBPROTOCOL, type FollowMessage } from '../../../../src
 import { RecordStore } from '../../../../src/broker/store/record-store.ts';
 import { discardsOf, NO_CATALOG } from './discards-double.ts';
 import { ShardKeeper } from '../../../../src/client/kit/shard-keeper.ts';
-import { BrokerView } from '../../../../src/client/index.ts';
+import { BrokerView } from '../../../../src/client/session/broker-view.ts';
 import type { Connection } from '../../../../src/platform/net/net.ts';
 import { BrokerWorld } from '../../../support/worlds/broker-world.ts';
 import { assignment, broker } from '../../../support/rows.ts';

@@ -4,8 +4,8 @@ import {
   createSystemClock,
   createSystemRandom,
   createWebSocketNet,
-  withTls,
 } from '../../../../src/client/index.ts';
+import { withTls } from '../../../../src/platform/tls/tls.ts';
 import { TestAuthority, TestKeys } from '../../../support/certificates.ts';
 
 test('a broker that does not trust a node is told why it cannot connect', async (context) => {

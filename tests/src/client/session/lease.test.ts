@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { Lease } from '../../../../src/client/index.ts';
+import { Lease } from '../../../../src/client/session/lease.ts';
 import { checkTimings, type BrokerTimings } from '../../../../src/control/index.ts';
 import { MAX_CLOCK_DRIFT, silenceUntilFreeMs } from '../../../../src/control/leases/timings.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { BrokerView } from '../../../../src/client/index.ts';
+import { BrokerView } from '../../../../src/client/session/broker-view.ts';
 import { Shutdown } from '../../../../src/client/session/shutdown.ts';
 import type { WatchedAssignment, WatchedBroker } from '../../../../src/protocol/index.ts';
 import { gapsOf, Latch, outcomeOf } from '../../../support/fakes/scripted-net.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { MAX_STOPPING_MS } from '../../../../placement/index.ts';
+import { MAX_STOPPING_MS } from '../../../../placement/model/index.ts';
 import { LoadedWorld } from '../../../support/worlds/loaded-world.ts';
 
 const TWO_COPIES = { shards: 6, replicationFactor: 2 };

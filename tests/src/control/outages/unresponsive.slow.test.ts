@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { DEFAULT_POLICY } from '../../../../placement/index.ts';
+import { DEFAULT_POLICY } from '../../../../placement/model/index.ts';
 import type { Liveness } from '../../../../src/control/leases/liveness.ts';
 import { OffsetBook } from '../../../../src/control/reports/offset-book.ts';
 import { DEFAULT_BROKER_TIMINGS } from '../../../../src/control/leases/timings.ts';

@@ -1,4 +1,4 @@
-import { DEFAULT_POLICY, type AimRow, type Broker, type Step } from '../../../../placement/index.ts';
+import { DEFAULT_POLICY, type AimRow, type Broker, type Step } from '../../../../placement/model/index.ts';
 import { Machine } from '../../../../src/apply/index.ts';
 import { createSystemClock } from '../../../../src/platform/clock.ts';
 import { COMMAND_VERSION, encodeCommand, type Command } from '../../../../src/command/index.ts';

@@ -1,12 +1,8 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import {
-  isOptional,
-  isServing,
-  operatorCancel,
-  operatorMove,
-  planFile,
-} from '../../../../placement/index.ts';
+import { planFile } from '../../../../placement/index.ts';
+import { isOptional, isServing } from '../../../../placement/model/index.ts';
+import { operatorCancel, operatorMove } from '../../../../placement/walk/index.ts';
 import { readClusterFile } from '../../../../src/cluster-file/index.ts';
 import { toPlacementRow } from '../../../../src/control/placement-rows.ts';
 import { takeSnapshot } from '../../../../src/control/planner/host.ts';

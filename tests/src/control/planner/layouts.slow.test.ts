@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { DEFAULT_POLICY, operatorMove, type Policy } from '../../../../placement/index.ts';
+import { DEFAULT_POLICY, type Policy } from '../../../../placement/model/index.ts';
+import { operatorMove } from '../../../../placement/walk/index.ts';
 import { toPlacementRow } from '../../../../src/control/placement-rows.ts';
 import { takeSnapshot } from '../../../../src/control/planner/host.ts';
 import { SCALE, scaled } from '../../../support/scale.ts';

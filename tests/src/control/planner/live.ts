@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { isServing, type ClusterFile, type Plan, type Policy } from '../../../../placement/index.ts';
+import { isServing, type ClusterFile, type Plan, type Policy } from '../../../../placement/model/index.ts';
 import { exportCluster } from '../../../../src/cluster-file/index.ts';
 import type { Command, PlacementRow } from '../../../../src/command/index.ts';
 import { OffsetBook } from '../../../../src/control/reports/offset-book.ts';

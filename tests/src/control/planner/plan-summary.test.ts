@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Step, WaitingRow } from '../../../../placement/index.ts';
+import type { WaitingRow, Step } from '../../../../placement/model/index.ts';
 import { summarizePass } from '../../../../src/control/planner/plan-summary.ts';
 
 describe('the summary of a plan', () => {

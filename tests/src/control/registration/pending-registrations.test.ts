@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { BrokerRegistration } from '../../../../placement/index.ts';
+import type { BrokerRegistration } from '../../../../placement/model/index.ts';
 import { PendingRegistrations } from '../../../../src/control/registration/pending-registrations.ts';
 import { registration } from '../../../support/rows.ts';
 

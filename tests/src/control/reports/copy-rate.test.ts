@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { DEFAULT_POLICY, type ShardReport } from '../../../../placement/index.ts';
+import { DEFAULT_POLICY, type ShardReport } from '../../../../placement/model/index.ts';
 import { OffsetBook } from '../../../../src/control/reports/offset-book.ts';
 import { Harness } from '../../apply/harness.ts';
 import { decided, staged } from '../../../support/rows.ts';

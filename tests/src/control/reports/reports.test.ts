@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { DEFAULT_POLICY } from '../../../../placement/index.ts';
+import { DEFAULT_POLICY } from '../../../../placement/model/index.ts';
 import { OffsetBook } from '../../../../src/control/reports/offset-book.ts';
 import type { AssignmentRow, BrokerRow } from '../../../../src/state/index.ts';
 import { assignmentRow, staged } from '../../../support/rows.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { DEFAULT_POLICY } from '../../../../placement/index.ts';
+import { DEFAULT_POLICY } from '../../../../placement/model/index.ts';
 import type { Command } from '../../../../src/command/index.ts';
 import { report } from '../../../../src/control/reports/take-reports.ts';
 import type { LeaderTerm } from '../../../../src/control/leader-term.ts';

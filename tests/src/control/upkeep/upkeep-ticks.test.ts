@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { MAX_STOPPING_MS } from '../../../../placement/index.ts';
+import { MAX_STOPPING_MS } from '../../../../placement/model/index.ts';
 import { versionOf } from '../../../../placement/model/features.ts';
 import { FORGET_BROKER_AFTER_MS } from '../../../../src/control/upkeep/forget.ts';
 import { BrokerUpkeep } from '../../../../src/control/upkeep/upkeep.ts';

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { AdminClient, AdminWatch } from '../../../../src/client/index.ts';
+import { AdminClient } from '../../../../src/client/index.ts';
+import { AdminWatch } from '../../../../src/client/admin/admin-watch.ts';
 import { askForChange, type MemberChange, type MemberChanged } from '../../../../src/node/index.ts';
 import { worded } from '../../../../src/views/index.ts';
 import type { ServerLife } from '../../../support/worlds/server-life.ts';

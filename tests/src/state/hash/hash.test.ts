@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { inOrder } from '../../../../placement/index.ts';
+import { inOrder } from '../../../../placement/model/index.ts';
 import { hashRow, createRowHasher, StateHash, type Plain } from '../../../../src/state/hash/hash.ts';
 import { scaled } from '../../../support/scale.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { FieldTable } from '../../../../placement/index.ts';
+import type { FieldTable } from '../../../../placement/model/index.ts';
 import { createRowReader } from '../../../../src/state/read/table.ts';
 
 const read = createRowReader({

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { compareShards, resourceFields } from '../../../../placement/index.ts';
+import { compareShards, resourceFields } from '../../../../placement/model/index.ts';
 import { MAX_RESOURCES, MAX_SHARDS } from '../../../../src/command/index.ts';
 import { hashRow, StateHash } from '../../../../src/state/hash/hash.ts';
 import { ShardMap } from '../../../../src/state/tables/shard-map.ts';

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { BrokerClient, BrokerView } from '../../../../src/client/index.ts';
+import { BrokerClient } from '../../../../src/client/index.ts';
+import { BrokerView } from '../../../../src/client/session/broker-view.ts';
 import type { BrokerPush } from '../../../../src/protocol/messages.ts';
 import { MAX_WATCHES } from '../../../../src/wire/broker/session.ts';
 import { Semaphore } from '../../../../src/platform/semaphore.ts';

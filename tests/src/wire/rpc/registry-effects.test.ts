@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { DEFAULT_POLICY } from '../../../../placement/index.ts';
+import { DEFAULT_POLICY } from '../../../../placement/model/index.ts';
 import { EvenkeelError } from '../../../../src/errors.ts';
 import { HandState } from '../../../support/fakes/hand-state.ts';
 import { Callers } from './callers.ts';

@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { DEFAULT_POLICY, planFile } from '../../../../placement/index.ts';
+import { planFile } from '../../../../placement/index.ts';
+import { DEFAULT_POLICY } from '../../../../placement/model/index.ts';
 import { RPC_METHODS, findMethod } from '../../../../src/wire/index.ts';
 import { NO_CONCERNS } from '../../../support/fakes/hand-state.ts';
 import { AdminNode } from '../../../support/fakes/admin-node.ts';

@@ -27,6 +27,18 @@ const cli = (args: string[], files: Record<string, string> = {}) =>
   runCli([...args, '--endpoints', admin.address], { files });
 
 describe('import and export', () => {
+  it('the method returns format 2 by default, and refuses a caller that reads only format 1', async () => {
+    const exported = async (query: string) =>
+      (await fetch(`http://${admin.address}/v1/export${query}`)).json();
+    for (const query of ['', '?version=2', '?version=3'])
+      expect(await exported(query)).toMatchObject({
+        cluster: { version: 2, policy: { balanceTotals: true } },
+      });
+    expect(await exported('?version=1')).toMatchObject({
+      error: { code: 'invalid_argument', message: expect.stringContaining('must be at least 2') },
+    });
+  });
+
   it('an exported cluster is the imported one with every default filled in', async () => {
     const imported = await cli(['import', '-f', 'c.json'], { 'c.json': JSON.stringify(small) });
     expect(imported).toEqual({

@@ -1,24 +1,20 @@
-import { measureLevels, reasons } from './layout/index.ts';
+import { measureLevels, reasons } from '../layout/index.ts';
 import {
   compareShards,
   stopText,
   findZoneRisks,
   WAITS,
-  wholeReports,
-  wholeSnapshot,
   writeStep,
   type Levels,
   type Plan,
   type PlannedMove,
   type Reports,
-  type OlderReports,
-  type OlderSnapshot,
   type PlacementSnapshot,
   type Step,
-} from './model/index.ts';
-import { Planner, type Run } from './planner.ts';
-import { runCurrent } from './meanwhile/current-layout.ts';
-import { Cluster, obstacleTo, Pass, stopWait, type QueuedMove } from './walk/index.ts';
+} from '../model/index.ts';
+import { Planner, type Run } from '../planner.ts';
+import { runCurrent } from '../meanwhile/current-layout.ts';
+import { Cluster, obstacleTo, Pass, stopWait, type QueuedMove } from '../walk/index.ts';
 
 /**
  * Up to this many steps, a plan explains the placement of each new shard with counts. A larger plan only
@@ -32,12 +28,11 @@ const MOST_EXPLAINED = 5_000;
  * The function is pure: the same rows and reports give the same plan on every machine, in whatever order the
  * rows come. A converged cluster yields no moves and no steps.
  *
- * @param rows The cluster's rows and the cluster time. If it has no layout, it gets one.
+ * @param snapshot The cluster's rows and the cluster time. If it has no layout, it gets one.
  * @param reports What leaders have reported to this Raft leader.
  */
-export function plan(rows: PlacementSnapshot | OlderSnapshot, reports: Reports | OlderReports): Plan {
-  const snapshot = wholeSnapshot(rows);
-  return planCluster(new Cluster(snapshot), snapshot, wholeReports(reports));
+export function plan(snapshot: PlacementSnapshot, reports: Reports): Plan {
+  return planCluster(new Cluster(snapshot), snapshot, reports);
 }
 
 const isInFlight = (entry: QueuedMove): boolean => entry.index < 0;

@@ -1,19 +1,16 @@
-import { reasons } from './layout/index.ts';
+import { reasons } from '../layout/index.ts';
 import {
   resourceKey,
   splitShard,
   tooFewInSync,
   WAITS,
-  wholeSnapshot,
-  type OlderReports,
-  type OlderSnapshot,
   type Plan,
   type PlannedMove,
   type Reports,
   type PlacementSnapshot,
   type Step,
   type WaitingRow,
-} from './model/index.ts';
+} from '../model/index.ts';
 import { plan } from './plan.ts';
 
 /** Why a shard is where it is, where it is going, and what it waits for. */
@@ -35,12 +32,11 @@ export interface Explanation {
  * @param known The plan of these rows, if the caller has it already.
  */
 export function explainShard(
-  rows: PlacementSnapshot | OlderSnapshot,
-  reports: Reports | OlderReports,
+  snapshot: PlacementSnapshot,
+  reports: Reports,
   shard: string,
   known?: Plan,
 ): Explanation | null {
-  const snapshot = wholeSnapshot(rows);
   const place = reasons(snapshot).place(shard);
   if (place === null) return null;
   const made = known ?? plan(snapshot, reports);
