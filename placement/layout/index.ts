@@ -13,7 +13,7 @@ export {
   type ShareRow,
   type ZoneFigures,
 } from './report/share-table.ts';
-export { NO_CAP, shares, type Shares } from './input/shares.ts';
+export { shares, type Shares } from './input/shares.ts';
 export type { ShardAim } from './report/aims.ts';
 export { estimateZoneTrade } from './report/zone-trade.ts';
 export { withPulses } from './pulse.ts';

@@ -216,6 +216,7 @@ export const policyFields = {
   },
 } as const satisfies FieldTable;
 
+/** The settings of placement for the whole cluster. */
 export interface Policy extends RowOf<typeof policyFields> {}
 
 /** Returns the policy's fields, without other properties of the row. */

@@ -178,6 +178,7 @@ export const brokerFields = {
   },
 } as const satisfies FieldTable;
 
+/** A broker or a worker, with its settings and its lifecycle. */
 export interface Broker extends RowOf<typeof brokerFields> {}
 
 /** Whether a broker with this lifecycle serves its shards. */

@@ -114,6 +114,7 @@ export const newResourceFields = chosen;
 
 export interface ResourceSettings extends RowOf<typeof resourceSettings> {}
 
+/** A named set of shards, such as a stream or a cache, with its settings. */
 export interface Resource extends RowOf<typeof resourceFields> {}
 
 /** Returns the resource's fields for the cluster file, without other properties of the row. */

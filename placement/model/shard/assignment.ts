@@ -223,6 +223,7 @@ export const assignmentFields = {
   },
 } as const satisfies FieldTable;
 
+/** Where one shard is: its leader, its copies, and its move in flight. */
 export interface Assignment extends RowOf<typeof assignmentFields> {}
 
 /** Returns the assignment's fields for the cluster file, without other properties of the row. */

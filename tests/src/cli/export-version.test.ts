@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { CliWorld } from '../../support/worlds/cli-world.ts';
 
-it('an export has version 2, and says whether balanceTotals is on', async () => {
+it('an export has version 2 once balanceTotals is set, and keeps its value', async () => {
   const world = await CliWorld.start();
   const exportWith = async (value: boolean) => {
     await world.cli(`placement policy balanceTotals=${value}`);

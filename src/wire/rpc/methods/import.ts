@@ -40,7 +40,9 @@ const exported = defineRead({
   answer: {
     cluster: z
       .strictObject({
-        version: z.literal([1, 2]).describe('the version of the format'),
+        version: z
+          .literal([1, 2])
+          .describe('the format: 2 if the policy sets `balanceTotals`, and 1 otherwise'),
         timeMs: counterSchema.exactOptional().describe('the cluster time of the export'),
         brokers: z.array(brokerRowSchema).describe('every broker'),
         resources: z.array(resourceRowSchema).describe('every stream and cache'),

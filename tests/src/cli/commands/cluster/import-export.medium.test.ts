@@ -28,11 +28,13 @@ const cli = (args: string[], files: Record<string, string> = {}) =>
 
 describe('import and export', () => {
   it('the method returns format 2 by default, and refuses a caller that reads only format 1', async () => {
+    const file = { ...small, version: 2, policy: { balanceTotals: false } };
+    expect(await cli(['import', '-f', '-'], { '-': JSON.stringify(file) })).toMatchObject({ code: 0 });
     const exported = async (query: string) =>
       (await fetch(`http://${admin.address}/v1/export${query}`)).json();
     for (const query of ['', '?version=2', '?version=3'])
       expect(await exported(query)).toMatchObject({
-        cluster: { version: 2, policy: { balanceTotals: true } },
+        cluster: { version: 2, policy: { balanceTotals: false } },
       });
     expect(await exported('?version=1')).toMatchObject({
       error: { code: 'invalid_argument', message: expect.stringContaining('must be at least 2') },
@@ -49,7 +51,7 @@ describe('import and export', () => {
     const { out } = await cli(['export']);
     const file = JSON.parse(out) as Record<string, unknown>;
     expect(file).toMatchObject({
-      version: 2,
+      version: 1,
       brokers: [
         { id: 'b1', lifecycle: 'live' },
         { id: 'b2', weight: 3 },
