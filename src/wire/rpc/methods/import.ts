@@ -14,11 +14,9 @@ import {
   resourceRowSchema,
   stopSchema,
 } from '../schemas/common.ts';
-import { importedAssignmentSchema, importedPolicySchema } from '../schemas/deprecated.ts';
 import { inTurns } from '../../../platform/slices.ts';
 import { openSession } from './session.ts';
 import { defineRead, defineWrite } from '../method.ts';
-import { asFirstVersion } from '../../../../placement/model/index.ts';
 
 /** The most bytes in one part of an import, as JSON. */
 const MAX_IMPORT_PART_BYTES = 256 * 1024;
@@ -35,14 +33,16 @@ const exported = defineRead({
   params: {
     version: z
       .int()
-      .min(1)
-      .default(1)
-      .describe("the newest format that the caller reads; 1 lacks the policy's `balanceTotals`"),
+      .min(2, 'must be at least 2, since format 1 lacks settings of the policy')
+      .default(2)
+      .describe('the newest format that the caller reads, at least 2'),
   },
   answer: {
     cluster: z
       .strictObject({
-        version: z.literal([1, 2]).describe('the version of the format'),
+        version: z
+          .literal([1, 2])
+          .describe('the format: 2 if the policy sets `balanceTotals`, and 1 otherwise'),
         timeMs: counterSchema.exactOptional().describe('the cluster time of the export'),
         brokers: z.array(brokerRowSchema).describe('every broker'),
         resources: z.array(resourceRowSchema).describe('every stream and cache'),
@@ -53,15 +53,14 @@ const exported = defineRead({
       .describe('the cluster file'),
   },
   http: { verb: 'GET', path: '/export' },
-  async handler(context, { version }) {
+  async handler(context) {
     const { node, clock } = context;
     // Only the leader's clock advances cluster time. Without a leader this node's last value is used.
     const nowMs = await context.askLeader('cluster.time', {}).catch(() => node.clusterTimeMs());
     await context.admitLarge();
     const { revision } = node.state;
     const steps = exportCluster(node.state, z.int().parse(nowMs));
-    const cluster = await inTurns(steps, clock);
-    return { revision, cluster: version === 1 ? asFirstVersion(cluster) : cluster };
+    return { revision, cluster: await inTurns(steps, clock) };
   },
 });
 
@@ -101,7 +100,7 @@ const part = defineWrite({
       .describe('the number of this part, from 0'),
     brokers: z.array(importedBrokerSchema).default([]).describe('brokers to stage'),
     resources: z.array(importedResourceSchema).default([]).describe('streams and caches to stage'),
-    assignments: z.array(importedAssignmentSchema).prefault([]).describe('assignments to stage'),
+    assignments: z.array(assignmentRowSchema).default([]).describe('assignments to stage'),
   },
   answer: {},
   http: { verb: 'PUT', path: '/imports/{importId}/parts/{part}' },
@@ -128,7 +127,7 @@ const commit = defineWrite({
       .nullable()
       .default(null)
       .describe('the cluster time at which the file was exported'),
-    policy: importedPolicySchema.describe('the policy of the file'),
+    policy: policySchema.describe('the policy of the file'),
     stops: z.array(stopSchema).readonly().optional().describe('the pauses and cancellations of the file'),
     overwrite: z.boolean().default(false).describe('replace a cluster that is not empty'),
     discardRecords: z
