@@ -17,6 +17,7 @@ export const FIRST_RELEASES = {
   6: '0.5.0',
   7: '0.8.0',
   8: '0.10.0',
+  9: '0.11.0',
 } as const;
 
 /**

@@ -9,7 +9,7 @@ import {
 import { EvenkeelError } from '../errors.ts';
 import type { Clock, Timer } from '../platform/clock.ts';
 import { unawaited } from '../platform/unawaited.ts';
-import { errorOf, type StateView } from '../state/index.ts';
+import { errorOf } from '../state/index.ts';
 
 /**
  * The longest time that a command waits for the entry in flight before it is proposed anyway, ms. The limit
@@ -23,7 +23,6 @@ const IDS_PER_ROW = 10;
 
 interface BatcherOptions {
   readonly clock: Clock;
-  readonly state: Pick<StateView, 'clusterVersion'>;
   readonly propose: (command: Command) => Promise<Proposed>;
 }
 

@@ -58,7 +58,7 @@ export class LeaderTerm {
     const { node, clock } = options;
     this.#options = options;
     this.term = term;
-    this.#batcher = new Batcher({ clock, state: node.state, propose: (command) => this.propose(command) });
+    this.#batcher = new Batcher({ clock, propose: (command) => this.propose(command) });
     this.leases = new Leases(this, options);
     this.registrations = new BrokersInTransition(node.state, () => this.nowMs());
     this.delayedStops = new DelayedStops(this, node.state, options.log);

@@ -15,6 +15,18 @@ const hashAt = z.object({
   hash: z.string().describe('the hash of the state at that index'),
 });
 
+const nodeStatus = z.object({
+  role: z.enum(['leader', 'follower', 'candidate', 'learner']),
+  term: counterSchema,
+  commitIndex: counterSchema,
+  appliedIndex: counterSchema,
+  stateHash: z.string(),
+  hashAt,
+  ready: z.boolean(),
+  version: z.string().nullable(),
+  standingStill: z.array(z.object({ member: z.string(), forMs: z.number() })).exactOptional(),
+}) satisfies z.ZodType<NodeStatus>;
+
 export const memberRowSchema = z.object({
   id: z.string().describe('the id of the member'),
   address: z.string().describe('its peer address'),
@@ -64,7 +76,7 @@ export async function askMembers(node: ControlNode, timeoutMs: number): Promise<
     try {
       const answer =
         id === node.nodeId ? ownStatus(node) : await node.askMember(id, 'node.status', {}, timeoutMs);
-      const { standingStill = [], ...status } = answer;
+      const { standingStill = [], ...status } = nodeStatus.parse(answer);
       for (const { member, forMs } of standingStill) stillForMs.set(member, forMs);
       return { id, address, voter, ...status };
     } catch (error) {

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { statingVersions } from '../../src/wire/peer/versions.ts';
 import { NO_MEMBERS, type Message } from '../../raft/index.ts';
 import { createSystemClock } from '../../src/platform/clock.ts';
 import { EvenkeelError } from '../../src/errors.ts';
@@ -62,7 +63,7 @@ function seedFrames(): Uint8Array[] {
     to: 'a',
     fromDirectory: 'directory of b',
     toDirectory: 'directory of a',
-    bootId: 'boot 1 of b',
+    bootId: statingVersions('boot 1 of b'),
   };
   return [
     ...encodeMessages(header, MESSAGES),
@@ -149,7 +150,7 @@ test(`hazard 38: ${FRAMES} frames to live peer sockets, seed ${SEED}`, { timeout
     to: 'a',
     fromDirectory: 'directory of c',
     toDirectory: 'directory of a',
-    bootId: 'boot 1 of c',
+    bootId: statingVersions('boot 1 of c'),
   };
   const message: Message = { type: 'heartbeat', from: 'c', to: 'a', term: 1, commit: 0, round: 1 };
   for (const frame of encodeMessages(header, [message])) honest.send(frame);

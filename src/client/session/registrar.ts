@@ -315,11 +315,13 @@ export class Registrar {
   #checkNotBehind(revision: number): void {
     if (this.#seen === null || revision >= this.#seen.revision) return;
     const { id } = this.#options.registration;
-    throw this.#fatal(
+    const error = new EvenkeelError(
       'wrong_cluster',
       `broker ${id} has seen revision ${this.#seen.revision}, but this cluster is at revision ${revision}: ` +
         'the cluster went back in time, so the broker keeps its records and stops (docs/guides/recovery.md)',
     );
+    this.#options.onFatal(error);
+    throw error;
   }
 
   async #countStart(connection: BrokerConnection): Promise<{ storeId?: string; starts?: number }> {
@@ -328,11 +330,5 @@ export class Registrar {
     const fields = { broker: registration.id, storeId: store.storeId };
     const { starts } = await connection.request('lastStart', fields, REQUEST_TIMEOUT_MS);
     return store.count(starts);
-  }
-
-  #fatal(code: 'wrong_cluster' | 'upgrade_required', message: string): EvenkeelError {
-    const error = new EvenkeelError(code, message);
-    this.#options.onFatal(error);
-    return error;
   }
 }

@@ -2,14 +2,13 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { everyField } from '../../../scripts/fixtures/every-field.mjs';
-import { ReleaseCluster, shiftPorts } from '../../../scripts/fixtures/release-cluster.mjs';
+import { ReleaseCluster } from '../../../scripts/fixtures/release-cluster.mjs';
 import { decodeBackup } from '../../../src/backup/index.ts';
 import type * as client from '../../../src/client/index.ts';
 import { ERRORS } from '../../../src/errors.ts';
 import { temporaryDirectory } from '../../support/data-directories.ts';
-import { RELEASES, releasesFrom, type Release } from '../../support/fixtures.ts';
 import { Process, until } from '../../support/processes/cluster.ts';
-import { earlier } from './upgrade.ts';
+import { earlier, PREVIOUS } from './upgrade.ts';
 
 const READS = [
   'cluster status',
@@ -33,15 +32,14 @@ const READS = [
   'security token list',
 ];
 
-/** Defines the test that a release's CLI and library work against a cluster that uses every later field. */
-export function testClientsOf(name: Release): void {
-  const release = earlier(name);
+/** Defines the test that the previous release's CLI and library work against a cluster that uses every later field. */
+export function testOldClients(): void {
+  const release = earlier(PREVIOUS);
   test.skipIf(release.isMissing)(
     `the CLI and the library of ${release.title} work against a state with every new field`,
     async () => {
       const old = release.main();
       const { path, remove } = await temporaryDirectory();
-      shiftPorts(30 * RELEASES.indexOf(name));
       const cluster = await ReleaseCluster.load(join(import.meta.dirname, '../../..'), join(path, 'data'));
       onTestFinished(async () => {
         await cluster.stop();
@@ -58,20 +56,14 @@ export function testClientsOf(name: Release): void {
       for (const line of READS) await run(line);
       await run('cluster health', 10);
       await run('export --out ~/cluster.json');
-      // A planner that knows no parked shards cannot plan for this cluster, and says which field it lacks.
-      await run('plan -f ~/cluster.json', name === '0.3.0' ? 3 : 0);
+      await run('plan -f ~/cluster.json');
 
-      // Jobs of both releases take turns on one folder and one file.
-      for (let round = 0; round < 2; round++) {
-        await cluster.cli('backup', join(path, 'backups'), '--keep', '1');
-        await run('backup ~/backups --keep 1');
-        await run('backup ~/one.backup');
-      }
-      // From 0.5.0 on, a CLI reads the whole backup, and refuses the format of a later cluster version.
-      // An earlier one reads only a part and would lose the parked shard, so it must refuse to restore.
-      const readsWhole = releasesFrom('0.5.0').includes(name);
-      const refusal = ERRORS[readsWhole ? 'newer_format' : 'limit_exceeded'].exit;
-      await run('backup verify ~/one.backup', readsWhole ? refusal : 0);
+      // The old CLI stores a backup of a later cluster version, but cannot read it. So it deletes no other for it.
+      const refusal = ERRORS.newer_format.exit;
+      await cluster.cli('backup', join(path, 'backups'), '--keep', '1');
+      await run('backup ~/backups --keep 1', refusal);
+      await run('backup ~/one.backup');
+      await run('backup verify ~/one.backup', refusal);
       await run('restore ~/one.backup --data-dir ~/by-old --force', refusal);
       expect(readdirSync(path)).not.toContain('by-old');
       await cluster.cli('restore', join(path, 'one.backup'), '--data-dir', join(path, 'restored'), '--force');

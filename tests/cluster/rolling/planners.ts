@@ -1,10 +1,9 @@
 import { expect, test } from 'vitest';
 import * as placement from '../../../placement/index.ts';
-import { DEFAULT_POLICY, hasFeature } from '../../../placement/model/index.ts';
+import { DEFAULT_POLICY } from '../../../placement/model/index.ts';
 import { parseClusterFile, parseEvents } from '../../../src/cluster-file/library.ts';
-import { RELEASES, releasesFrom, type Release } from '../../support/fixtures.ts';
 import { Dice } from '../../support/fuzz/dice.ts';
-import { earlier } from './upgrade.ts';
+import { earlier, FLOOR, PREVIOUS } from './upgrade.ts';
 import { CUTS, SEED_RACKS } from '../../placement/support/uneven-zones.ts';
 
 const SEEDS = 90;
@@ -26,15 +25,14 @@ function randomCluster(dice: Dice): placement.ClusterFile {
 }
 
 /** Gives every shard a size and a load, a few of them far above the others. */
-function measured(file: placement.ClusterFile, dice: Dice, clusterVersion: number): placement.ClusterFile {
+function measured(file: placement.ClusterFile, dice: Dice): placement.ClusterFile {
   const skewed = (): number => Math.round(100_000 / (1 + dice.below(40)));
   return {
     ...file,
     policy: {
       ...file.policy,
       loadTolerance: [null, 5, 20][dice.below(3)]!,
-      ...(hasFeature({ clusterVersion }, 'prices') &&
-        dice.below(2) === 0 && { sizeTolerance: 10, loadTolerance: null }),
+      ...(dice.below(2) === 0 && { sizeTolerance: 10, loadTolerance: null }),
     },
     assignments: file.assignments.map((row) => ({ ...row, sizeBytes: skewed(), load: skewed() })),
   };
@@ -43,15 +41,9 @@ function measured(file: placement.ClusterFile, dice: Dice, clusterVersion: numbe
 const REBALANCE = { placement: 'rebalance' };
 const CHANGES = [{ down: 'b0' }, { drain: 'b1' }, { join: { id: 'more' } }, { maintenance: 'b2' }];
 
-/**
- * Defines the test that the planners of two releases can lead in turn.
- *
- * @param clusterVersion the newest that the earlier release speaks.
- */
-export function testPlannersBeside(name: Release, clusterVersion: number): void {
-  const release = earlier(name);
-  // Each release gets other clusters.
-  const firstSeed = 1_000 * RELEASES.indexOf(name);
+/** Defines the test that the planners of the previous release and of this one can lead in turn. */
+export function testPlannersInTurn(): void {
+  const release = earlier(PREVIOUS);
 
   test.skipIf(release.isMissing)(
     `the planner of ${release.title} and this one come to rest if they lead in turn, with sizes and loads too`,
@@ -65,18 +57,15 @@ export function testPlannersBeside(name: Release, clusterVersion: number): void 
         old.simulate(file, options(events)).phases;
       const ours = (file: placement.ClusterFile, events: object[]) =>
         placement.simulate(file, options(events), (rows) => {
-          rows.facts = { ...rows.facts, clusterVersion };
+          rows.facts = { ...rows.facts, clusterVersion: FLOOR };
           return new placement.Planner(rows);
         }).phases;
       const endOf = (phases: readonly placement.Phase[]) => phases.at(-1)!.cluster;
       const movesOf = (phases: readonly placement.Phase[]) => phases.flatMap(({ moves }) => moves);
-      for (let seed = firstSeed; seed < firstSeed + SEEDS; seed++) {
+      for (let seed = 0; seed < SEEDS; seed++) {
         const dice = new Dice(seed);
         const placed = endOf(ours(randomCluster(dice), []));
-        const start =
-          hasFeature({ clusterVersion }, 'measures') && seed % 3 > 0
-            ? measured(placed, dice, clusterVersion)
-            : placed;
+        const start = seed % 3 > 0 ? measured(placed, dice) : placed;
         const events = [CHANGES[dice.below(CHANGES.length)]!, REBALANCE];
         const [first, second] = seed % 2 === 0 ? [ours, theirs] : [theirs, ours];
         const continued = second(endOf(first(start, events)), [REBALANCE]);
@@ -86,16 +75,14 @@ export function testPlannersBeside(name: Release, clusterVersion: number): void 
             movesOf(continued).filter(({ reason }) => reason !== 'load'),
             `seed ${seed}`,
           ).toEqual([]);
-        // From 0.3.0 on, releases rank layouts alike. Under tight caps, today's ranking improves on that of the earlier ones.
-        if (start === placed && releasesFrom('0.3.0').includes(name))
-          expect(movesOf(continued), `seed ${seed}`).toEqual([]);
+        if (start === placed) expect(movesOf(continued), `seed ${seed}`).toEqual([]);
         expect(movesOf(first(endOf(continued), [REBALANCE])), `seed ${seed}`).toEqual([]);
       }
     },
     600_000,
   );
 
-  test.skipIf(release.isMissing || !releasesFrom('0.4.0').includes(name))(
+  test.skipIf(release.isMissing)(
     `the planner of ${release.title} and this one leave each other's uneven zones alone`,
     async () => {
       const old = await release.import<typeof placement>('placement/index.js');

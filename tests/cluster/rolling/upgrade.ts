@@ -13,8 +13,9 @@ import type { Rig } from '../../chaos/rig.ts';
 import { COMMITS, type Release } from '../../support/fixtures.ts';
 import { Process, until } from '../../support/processes/cluster.ts';
 
-export const NEWEST = CLUSTER_VERSIONS.max;
-export const NODES = [0, 1, 2];
+export const { min: FLOOR, max: NEWEST } = CLUSTER_VERSIONS;
+/** The release whose processes work beside those of this one. */
+export const PREVIOUS: Release = '0.10.0';
 
 /** Builds an earlier release from git history. Call it outside a test, whose time limit should not include an install and a build. */
 export function earlier(release: Release) {

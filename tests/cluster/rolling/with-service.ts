@@ -1,9 +1,8 @@
 import { expect, onTestFinished, test } from 'vitest';
 import * as client from '../../../src/client/index.ts';
 import { BROKERS, Rig } from '../../chaos/rig.ts';
-import type { Release } from '../../support/fixtures.ts';
 import { MAIN, until } from '../../support/processes/cluster.ts';
-import { earlier, expectNoMoveUndone, expectShutOut, NEWEST, Upgrade } from './upgrade.ts';
+import { earlier, expectNoMoveUndone, expectShutOut, FLOOR, NEWEST, PREVIOUS, Upgrade } from './upgrade.ts';
 
 const JOBS = 6;
 const KEYS = Array.from({ length: 40 }, (_, n) => `key ${n}`);
@@ -58,9 +57,9 @@ class Service {
   }
 }
 
-/** Defines the test of a rolling upgrade from a release that has workers, and speaks cluster versions up to `version`. */
-export function testUpgradeFrom(name: Release, version: number): void {
-  const release = earlier(name);
+/** Defines the test of a rolling upgrade from the previous release. */
+export function testRollingUpgrade(): void {
+  const release = earlier(PREVIOUS);
   test.skipIf(release.isMissing)(
     `a rolling upgrade from ${release.title} can be undone, and its brokers, workers and routers go on after it`,
     async ({ annotate }) => {
@@ -80,16 +79,19 @@ export function testUpgradeFrom(name: Release, version: number): void {
       await service.balanced();
 
       await upgrade.restartNodes(MAIN, [1]);
-      expect(await upgrade.cli('cluster version hold')).toContain(`cluster version ${version}, on hold`);
-      if (version < NEWEST)
-        expect(await upgrade.cli('cluster version raise')).toContain(
-          `n1 runs ${name}, which speaks version 1 to ${version}`,
-        );
+      expect(await upgrade.cli('cluster version hold')).toContain(`cluster version ${FLOOR}, on hold`);
+      expect(await upgrade.cli('cluster version raise')).toContain(
+        `n1 runs ${PREVIOUS}, which speaks version 1 to ${FLOOR}`,
+      );
       await expectNoMoveUndone(upgrade);
       await upgrade.restartNodes(MAIN, [0, 2]);
       await upgrade.restartBrokers(MAIN, ['b1']);
       await service.balanced();
-      expect(await admin.call('cluster.version')).toMatchObject({ version, held: true, possible: NEWEST });
+      expect(await admin.call('cluster.version')).toMatchObject({
+        version: FLOOR,
+        held: true,
+        possible: NEWEST,
+      });
 
       // The old release must read a snapshot of the new one, the entries of the other members, and a broker's directory.
       await admin.call('raft.snapshot', { member: 'n1' });
@@ -107,10 +109,8 @@ export function testUpgradeFrom(name: Release, version: number): void {
       await service.startWorker(oldSdk, 'w3');
       await service.startWorker(client, 'w1');
       await service.balanced();
-      // Stores of the earlier releases may have 32 bits for an epoch.
-      expect((await admin.call('cluster.epochs')).highest < 2 ** 31).toBe(version < 5);
       await annotate(await upgrade.verify());
-      if (version < NEWEST) await expectShutOut(upgrade, old);
+      await expectShutOut(upgrade, old);
     },
     600_000,
   );

@@ -18,9 +18,8 @@ async function values(w: LoadedWorld): Promise<string[]> {
 }
 
 /** The follower has two of three records, and the leader is gone. */
-async function withLostLeader(version = 2) {
+async function withLostLeader() {
   const w = await LoadedWorld.start(2, { replicationFactor: 2 });
-  w.quorum.write({ type: 'raiseVersion', to: version }, { deadlineMs: 1 });
   w.quorum.wallNow = () => Math.floor(w.world.nowMs);
   const { leader, replicas } = w.rows[0]!;
   const follower = replicas.find((id) => id !== leader)!;
@@ -37,9 +36,7 @@ async function withLostLeader(version = 2) {
 describe('the adoption of a copy', () => {
   it('says what is lost, keeps the rest, and lets the old leader follow', async () => {
     const { w, leader, follower } = await withLostLeader();
-    const loss =
-      `${follower} keeps 2 records, and all later ones are lost (at least 1 of 3)` +
-      '. Below cluster version 4, a broker that returns may cut those records off its copy: copy its directory first';
+    const loss = `${follower} keeps 2 records, and all later ones are lost (at least 1 of 3)`;
     expect(await w.ask('shard.explain', { shard })).toMatchObject({ copies: { [follower]: 2 } });
     expect(await adopt(w, follower, { dryRun: true })).toMatchObject({ written: false, records: 2, loss });
     expect(w.rows[0]?.leader).toBe(leader);
@@ -65,7 +62,6 @@ describe('the adoption of a copy', () => {
 
   it('takes back the copy that a move has dropped', async () => {
     const w = await LoadedWorld.start(2, { replicationFactor: 1 }, { settleMs: 0 });
-    w.quorum.write({ type: 'raiseVersion', to: 2 }, { deadlineMs: 1 });
     const from = w.rows[0]!.leader;
     await append(w, 'a', 'b');
     await w.write({ type: 'setDrain', broker: from, drain: true });
@@ -84,10 +80,5 @@ describe('the adoption of a copy', () => {
     w.add(leader);
     await w.advance(1_000);
     await expect(adopt(w, follower)).rejects.toThrow(`${leader} has all records`);
-  });
-
-  it('is refused at cluster version 1, as a dry run too', async () => {
-    const { w, follower } = await withLostLeader(1);
-    await expect(adopt(w, follower, { dryRun: true })).rejects.toMatchObject({ code: 'upgrade_required' });
   });
 });

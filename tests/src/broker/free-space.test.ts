@@ -14,7 +14,6 @@ describe('a copy onto a broker with little disk space', () => {
     w = new BrokerWorld({ plans: true });
     for (const id of ['n1', 'n2', 'n3']) await w.node(id);
     w.quorum.elect('n1');
-    await w.write({ type: 'raiseVersion', to: 6 });
     w.broker('b1');
     await w.write({ type: 'createResource', resource: resource('orders', 6, { replicationFactor: 1 }) });
     await w.until('all are served', () =>

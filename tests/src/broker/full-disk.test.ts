@@ -84,7 +84,9 @@ it.each([
 it('a full leader does not count on another full copy', async () => {
   const w = await LoadedWorld.start(3, { replicationFactor: 3, minInSync: 2 });
   const { leader, replicas } = w.rows[0]!;
-  for (const id of [leader, replicas.find((each) => each !== leader)!]) w.disk(id).faults.freeBytes = 5 * MIB;
+  w.disk(replicas.find((each) => each !== leader)!).faults.freeBytes = 5 * MIB;
+  await w.advance(5_000);
+  w.disk(leader).faults.freeBytes = 5 * MIB;
   await w.advance(25_000);
   expect(w.rows[0]!.leader).toBe(leader);
 });

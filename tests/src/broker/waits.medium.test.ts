@@ -16,9 +16,8 @@ const FAULTS = {
     Object.assign(w.disk(leader).faults, { syncMinMs: 1e12, syncMaxMs: 1e12 }),
 };
 
-async function waitMs(fault: string, { version = 6, exclusive = true }): Promise<number> {
+async function waitMs(fault: string, { exclusive = true }): Promise<number> {
   const w = await LoadedWorld.start(3, { replicationFactor: 3 });
-  await w.write({ type: 'raiseVersion', to: version });
   if (!exclusive)
     await w.write({ type: 'alterResource', kind: 'stream', name: 's', expectedRevision: null, exclusive });
   expect(w.state.resources.get('stream:s')!.exclusive ?? true).toBe(exclusive);
@@ -43,10 +42,4 @@ describe.each([true, false])('with exclusive: %s', (exclusive) => {
     expect(ms).toBeGreaterThan(leastMs);
     expect(ms).toBeLessThan(mostMs);
   });
-});
-
-it('below cluster version 6, appends wait about 7 s for a leader that throws', async () => {
-  const ms = await waitMs('the leader throws', { version: 5 });
-  expect(ms).toBeGreaterThan(5_500);
-  expect(ms).toBeLessThan(7_500);
 });

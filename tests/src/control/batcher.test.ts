@@ -10,7 +10,7 @@ import { Harness } from '../apply/harness.ts';
 const register = (id: string): Batchable => ({ type: 'registerBroker', broker: registration(id) });
 
 /** A batcher whose entries a real state machine applies, each `commitMs` after its proposal. */
-function rig({ clusterVersion = 4, commitMs = 5 } = {}) {
+function rig({ commitMs = 5 } = {}) {
   const [clock, harness] = [new VirtualClock({ thorough: true }), new Harness()];
   harness.stamp = { wallMs: 1 };
   const sizes: number[] = [];
@@ -23,10 +23,12 @@ function rig({ clusterVersion = 4, commitMs = 5 } = {}) {
     if (!result.ok) throw errorOf(result);
     return result;
   };
-  const batcher = new Batcher({ clock, state: { clusterVersion }, propose });
+  const batcher = new Batcher({ clock, propose });
   const outcomes: string[] = [];
+  let proposed = 0;
   const run = async (commands: readonly Batchable[], ms = 50): Promise<void> => {
-    for (const [i, command] of commands.entries()) {
+    for (const command of commands) {
+      const i = proposed++;
       batcher.propose(command).then(
         () => (outcomes[i] = 'ok'),
         (error: EvenkeelError) => (outcomes[i] = error.code),
@@ -44,12 +46,6 @@ describe('commands for brokers', () => {
     const { harness, sizes, run } = rig();
     await run(many);
     expect([sizes, harness.state.brokers.size]).toEqual([[1, 200, 50], 251]);
-  });
-
-  it('have an entry each while a member of 0.2.0 may be in the cluster', async () => {
-    const { sizes, run } = rig({ clusterVersion: 3 });
-    await run(many.slice(0, 3));
-    expect(sizes).toEqual([1, 1, 1]);
   });
 
   it('do not wait long for a slow entry', async () => {
@@ -73,8 +69,8 @@ describe('commands for brokers', () => {
       { type: 'setLifecycle', broker: 'b2', incarnation: 1, lifecycle: 'left', silentSinceMs: 0 },
       { type: 'setCondition', broker: 'b1', incarnation: 7, stopping: true },
     ];
-    const [shared, single] = [rig(), rig({ clusterVersion: 3 })];
-    const events = async ({ harness, run }: typeof shared): Promise<unknown[]> => {
+    const [shared, single] = [rig(), rig()];
+    const events = async ({ harness, run }: typeof shared, groups: Batchable[][]): Promise<unknown[]> => {
       const told: unknown[] = [];
       harness.ring.subscribe(
         0,
@@ -82,11 +78,16 @@ describe('commands for brokers', () => {
           told.push(...history.map(({ event, brokers, detail }) => [event, brokers, detail])),
         () => {},
       );
-      await run(commands);
+      for (const group of groups) await run(group);
       return told;
     };
-    const told = await events(shared);
-    expect(told).toEqual(await events(single));
+    const told = await events(shared, [commands]);
+    expect(told).toEqual(
+      await events(
+        single,
+        commands.map((command) => [command]),
+      ),
+    );
     expect([told.length, shared.sizes]).toEqual([4, [1, 5]]);
     expect(shared.outcomes).toEqual(['ok', 'ok', 'must_register', 'ok', 'ok', 'stale_incarnation']);
     expect(single.outcomes).toEqual(shared.outcomes);

@@ -43,17 +43,6 @@ describe('the concerns of a leader', () => {
     expect((await concerns()).unheard).toEqual(['b1', 'b2'].map((broker) => ({ broker, forMs: 4_001 })));
   });
 
-  it('name the shard that is inactive the longest, from fenceTimeoutMs on', async () => {
-    for (const shard of ['stream:s/1', S0]) {
-      l.state.shard(shard, ['b1'], { state: 'assigning' });
-      await l.advance(100);
-    }
-    await l.advance(9_799);
-    expect((await concerns()).stuck.count).toBe(0);
-    await l.advance(101);
-    expect((await concerns()).stuck).toEqual({ count: 2, longest: { shard: 'stream:s/1', forMs: 10_100 } });
-  });
-
   it('count the shards that wait for an operator by reason, and not those that wait for time', async () => {
     const rows = (...reasons: string[]) =>
       new Map(reasons.map((reason) => [reason, { count: 2, first: { shard: S0, reason, detail: reason } }]));

@@ -6,9 +6,9 @@ import { Harness } from '../apply/harness.ts';
 const detailOf = (diskSpace: 'low' | 'full') =>
   spaceChecks([{ broker: 'b1', diskSpace, freeBytes: 0 }])[0]?.detail;
 
-it('advises maintenance only for a broker that is full', () => {
-  expect(detailOf('full')).toContain('evenkeel broker maintenance b1 on --wait');
-  expect(detailOf('low')).not.toContain('maintenance');
+it('says that a broker hands its leaderships on only if it is full', () => {
+  expect(detailOf('full')).toContain('hands its leaderships');
+  expect(detailOf('low')).not.toContain('leaderships');
 });
 
 it('does not pass the space for new copies off as the space for appends', () => {

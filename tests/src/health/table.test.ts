@@ -6,7 +6,7 @@ import { runCli } from '../../support/worlds/cli.ts';
 const rows = Object.values(CHECKS);
 
 it.each([...new Set(rows.map(({ guide }) => guide))])('the guide %s of a check exists', (guide) => {
-  expect(existsSync(new URL(`../../../../../docs/guides/${guide}.md`, import.meta.url))).toBe(true);
+  expect(existsSync(new URL(`../../../docs/guides/${guide}.md`, import.meta.url))).toBe(true);
 });
 
 it.each([...new Set(rows.map(({ command }) => command))])('the command `%s` exists', async (command) => {

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { SCRAPED_CHECKS, type CheckName, type HealthCheck } from '../../../src/wire/index.ts';
+import { SCRAPED_CHECKS, type CheckName, type HealthCheck } from '../../../src/health/index.ts';
 import { AdminNode } from '../../support/fakes/admin-node.ts';
 import { NO_CONCERNS } from '../../support/fakes/hand-state.ts';
 
@@ -18,7 +18,14 @@ function hasConcerns(concerns: object): void {
 function hasPeerWithHash(stateHash: string): void {
   const { node } = admin;
   const { appliedIndex, hashAt } = node.state;
-  const status = { role: 'follower', term: 3, commitIndex: appliedIndex, appliedIndex, ready: true };
+  const status = {
+    role: 'follower',
+    term: 3,
+    commitIndex: appliedIndex,
+    appliedIndex,
+    ready: true,
+    version: null,
+  };
   const unreachable = node.onAskMember;
   node.members = [...node.members, { id: 'n2', address: 'n2:1', directory: 'd2', voter: true }];
   node.onAskMember = async (id, service) =>

@@ -1,16 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import { decodeBackup } from '../../../src/backup/index.ts';
 import { AdminClient, joinCluster } from '../../../src/client/index.ts';
-import { CLUSTER_VERSIONS } from '../../../src/version.ts';
+import { worldOf } from '../upgrade/fixture-world.ts';
 import { ServerWorld } from '../../support/worlds/server-world.ts';
 
 const DAY_MS = 86_400_000;
 
 /** Nodes whose clocks are ahead by these days. n1 leads, and takes the calls. */
-async function cluster(aheadDays: number[], config = {}) {
-  const w = new ServerWorld();
+async function cluster(aheadDays: number[], w = new ServerWorld()) {
   const ids = aheadDays.map((_, n) => `n${n + 1}`);
-  const lives = ids.map((id) => w.begin(id, config, ids));
+  const lives = ids.map((id) => w.begin(id, {}, ids));
   const jump = (n: number, days: number) => lives[n]!.process.clock.jumpWall(days * DAY_MS);
   aheadDays.forEach((days, n) => jump(n, days));
   await w.advance(8_000);
@@ -94,14 +93,8 @@ describe('a node whose clock is wrong', () => {
 
 describe('a cluster that has handed out small epochs', () => {
   async function upgraded() {
-    const c = await cluster([0], { holdClusterVersion: 1 });
-    const { node } = c.lives[0]!.running;
-    const hold = { version: 4, held: true, serial: 1 };
-    const risen = node.propose({ type: 'raiseVersion', to: 4 }, { deadlineMs: 1_000 });
-    await c.w.outcome(Promise.all([risen, node.askMember('n1', 'node.version', { hold }, 1_000)]));
-    await (await c.join()).close();
-    await c.call('cluster.version.release');
-    await c.w.until('the rise', () => node.state.clusterVersion === CLUSTER_VERSIONS.max);
+    const c = await cluster([0, 0, 0], await worldOf('0.3.0', 'log-only'));
+    for (const name of ['orders', 'cache:web/carts']) await c.call('resource.delete', { name });
     return c;
   }
 

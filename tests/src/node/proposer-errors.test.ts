@@ -1,5 +1,6 @@
 import { Packr } from 'msgpackr';
 import { expect, it } from 'vitest';
+import { FLOOR_CLUSTER_VERSION } from '../../../placement/model/features.ts';
 import type { Command } from '../../../src/command/index.ts';
 import { resource } from '../../support/rows.ts';
 import { VirtualClock } from '../../support/fakes/virtual-clock.ts';
@@ -19,6 +20,7 @@ function proposed(
       clock: new VirtualClock({ startMs: 0 }),
       maxStateBytes: MAX_STATE_BYTES,
       activity: new Activity(),
+      state: { clusterVersion: FLOOR_CLUSTER_VERSION },
       leadership: () => ({ leaderId, term: 1 }),
       onLeadership: () => () => undefined,
       clusterTimeMs: () => 0,

@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { FLOOR_CLUSTER_VERSION } from '../../../placement/model/features.ts';
 import { RaftError } from '../../../raft/index.ts';
 import { decodeCommand, encodeCommand, type Command } from '../../../src/command/index.ts';
 import { MAX_LABELS_BYTES, MAX_STATE_BYTES } from '../../../src/command/limits.ts';
@@ -31,6 +32,7 @@ function proposerOf(
       clock,
       maxStateBytes,
       activity: new Activity(),
+      state: { clusterVersion: FLOOR_CLUSTER_VERSION },
       leadership: () => leadership,
       onLeadership(listener) {
         listeners.add(listener);

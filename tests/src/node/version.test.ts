@@ -5,23 +5,15 @@ import { CLUSTER_VERSIONS } from '../../../src/version.ts';
 import type { ServerLife } from '../../support/worlds/server-life.ts';
 import { ServerWorld } from '../../support/worlds/server-world.ts';
 
-const NEWEST = CLUSTER_VERSIONS.max;
+const { min: FLOOR, max: NEWEST } = CLUSTER_VERSIONS;
 const IDS = ['n1', 'n2', 'n3'];
-const ADOPTION = {
-  type: 'adoptShard',
-  shard: 'stream:s/0',
-  broker: 'b1',
-  incarnation: 1,
-  expectedGeneration: 1,
-  loss: '',
-} as const;
 
 const versionOf = (life: ServerLife) => life.node?.node.state.clusterVersion;
 
 /** Three nodes. Only n1 is started with a hold. */
 async function held() {
   const w = new ServerWorld();
-  const lives = IDS.map((id) => w.begin(id, id === 'n1' ? { holdClusterVersion: 1 } : {}));
+  const lives = IDS.map((id) => w.begin(id, id === 'n1' ? { holdClusterVersion: FLOOR } : {}));
   await w.until('a leader', () => w.leader(lives) !== undefined);
   await w.advance(5_000);
   const process = w.process('client');
@@ -41,21 +33,11 @@ it('a new cluster starts at the version of this release, with no revision', asyn
   expect(lives[0].running.node.state.revision).toBe(0);
 });
 
-it('a newer command is refused on every member, and reaches no log, until the version is raised', async () => {
-  const { w, lives, call } = await held();
-  const propose = (life: ServerLife) => w.outcome(life.running.node.propose(ADOPTION, { deadlineMs: 1_000 }));
-  const { lastIndex } = await call('raft.status');
-  for (const life of lives) {
-    await expect(propose(life)).rejects.toMatchObject({
-      code: 'upgrade_required',
-      message: expect.stringContaining('adoptShard needs cluster version 2, and the cluster is at 1'),
-      data: { needs: 2, clusterVersion: 1 },
-    });
-  }
-  expect(await call('raft.status')).toMatchObject({ lastIndex });
+it('an operator raises the version in spite of a hold', async () => {
+  const { call } = await held();
   await call('resource.create', { name: 's', shards: 1 });
+  expect(await call('cluster.version')).toMatchObject({ version: FLOOR, held: true });
   expect(await call('cluster.version.raise')).toMatchObject({ version: NEWEST, held: false });
-  for (const life of lives) await expect(propose(life)).rejects.toMatchObject({ code: 'not_found' });
   expect(JSON.stringify(await call('history.list'))).toContain('version_raised');
 });
 
@@ -65,7 +47,7 @@ it('a hold spreads, and outlives restarts and the member that was given it', asy
   for (const life of lives) w.kill(life);
   const rest = [w.begin('n2'), w.begin('n3')];
   await w.advance(10_000);
-  expect(await call('cluster.version')).toMatchObject({ version: 1, held: true, possible: NEWEST });
+  expect(await call('cluster.version')).toMatchObject({ version: FLOOR, held: true, possible: NEWEST });
   await call('cluster.version.release');
   await w.until('the rise', () => rest.every((life) => versionOf(life) === NEWEST));
 });
@@ -76,12 +58,12 @@ it('with a member down, raising is refused and a release waits for it', async ()
   await w.advance(5_000);
   await expect(call('cluster.version.raise')).rejects.toMatchObject({
     code: 'refused',
-    message: 'the cluster stays at version 1: n3 does not answer: start it, or remove it',
+    message: `the cluster stays at version ${FLOOR}: n3 does not answer: start it, or remove it`,
   });
-  expect(await call('cluster.version')).toMatchObject({ version: 1, held: true, possible: null });
+  expect(await call('cluster.version')).toMatchObject({ version: FLOOR, held: true, possible: null });
   await call('cluster.version.release');
   await w.advance(5_000);
-  expect(await call('cluster.version')).toMatchObject({ version: 1, held: false });
+  expect(await call('cluster.version')).toMatchObject({ version: FLOOR, held: false });
   const back = w.begin('n3');
   await w.until('the rise', () => versionOf(back) === NEWEST);
 });
@@ -96,7 +78,7 @@ it('a learner that is down keeps the version from rising', async () => {
   await call('cluster.version.release');
   await w.advance(5_000);
   await expect(call('cluster.version.raise')).rejects.toThrow(EvenkeelError);
-  expect(await call('cluster.version')).toMatchObject({ version: 1 });
+  expect(await call('cluster.version')).toMatchObject({ version: FLOOR });
 });
 
 it('the version comes back from a snapshot, and health shows a hold', async () => {
@@ -108,13 +90,13 @@ it('the version comes back from a snapshot, and health shows a hold', async () =
     command: 'evenkeel cluster version',
     name: 'versions',
     ok: true,
-    detail: expect.stringContaining('on hold at version 1'),
-    findings: [{ code: 'upgrade_unfinished', fields: { version: 1 } }],
+    detail: expect.stringContaining(`on hold at version ${FLOOR}`),
+    findings: [{ code: 'upgrade_unfinished', fields: { version: FLOOR } }],
   });
   await call('cluster.version.raise');
   await call('raft.snapshot', { member: 'n1' });
   for (const life of lives) w.kill(life);
-  const alone = w.begin('n1', { holdClusterVersion: 1 });
+  const alone = w.begin('n1', { holdClusterVersion: FLOOR });
   await w.until('its start', () => alone.node !== null);
   expect(versionOf(alone)).toBe(NEWEST);
 });

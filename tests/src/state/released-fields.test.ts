@@ -48,15 +48,3 @@ it('only the history has gained values, for which a backup has a stand-in', () =
   const grown = fieldsAt(4, IN_BACKUPS).filter((line) => !today.includes(line));
   expect(grown.map((line) => line.split(' ')[0])).toEqual(['history.event']);
 });
-
-it('a row loses the fields of later versions at any depth, and is not copied if it has none', () => {
-  const late = { type: 'counter', optional: true, nullable: true, since: 5 } as const;
-  const inner = { type: 'record', of: { n: { type: 'counter' }, late } } as const;
-  const strip = model.asOf(4, { late, one: { ...inner, nullable: true }, many: { type: 'list', of: inner } });
-  const old = { one: null, many: [{ n: 2 }] };
-  expect(strip(old)).toBe(old);
-  expect(strip({ late: null, one: { n: 1, late: 1 }, many: [{ n: 2, late: 2 }] })).toStrictEqual({
-    one: { n: 1 },
-    many: [{ n: 2 }],
-  });
-});

@@ -1,4 +1,5 @@
 import { WebSocket, WebSocketServer } from 'ws';
+import { statingVersions } from '../../../src/wire/peer/versions.ts';
 import {
   decodePeerFrame,
   encodePeerFrame,
@@ -14,7 +15,7 @@ export function identityOf(memberId: string, change: Partial<PeerIdentity> = {})
     clusterId: 'test',
     memberId,
     directoryId: `directory of ${memberId}`,
-    bootId: `boot 1 of ${memberId}`,
+    bootId: statingVersions(`boot 1 of ${memberId}`),
     bootCount: 1,
     ...change,
   };

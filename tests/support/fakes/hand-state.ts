@@ -1,3 +1,5 @@
+import { NEWEST_CLUSTER_VERSION } from '../../../placement/model/features.ts';
+import { DEFAULT_BROKER_TIMINGS, leaseWithMarginsMs } from '../../../src/control/leases/timings.ts';
 import type { Policy, Resource } from '../../../placement/index.ts';
 import type { Concerns } from '../../../src/node/index.ts';
 import {
@@ -24,6 +26,10 @@ export class HandState {
 
   /** Starts with these live brokers. */
   constructor(...brokers: string[]) {
+    this.write((state) => {
+      state.setClusterVersion(NEWEST_CLUSTER_VERSION);
+      state.setLongestLease(leaseWithMarginsMs(DEFAULT_BROKER_TIMINGS));
+    });
     for (const id of brokers) this.broker(id);
   }
 
@@ -90,5 +96,5 @@ export function historyRow(id: number, fields: Partial<HistoryRow> = {}): Histor
 /** What the Raft leader of a healthy cluster says. */
 export const NO_CONCERNS: Concerns = {
   ...{ nowMs: 10_000_000, unheard: [], downAfterMs: 6_500 },
-  ...{ blocked: { reasons: {}, example: null }, stuck: { count: 0, longest: null } },
+  blocked: { reasons: {}, example: null },
 };

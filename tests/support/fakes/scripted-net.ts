@@ -60,9 +60,11 @@ export class ScriptedConnection implements Connection {
 
   send(frame: string | Uint8Array): void {
     if (this.closedWith !== null) return;
-    const message = decode(frame);
-    this.sent.push(message);
-    this.onSent(message);
+    // Between brokers, a frame holds a list of messages.
+    for (const message of [decode(frame)].flat()) {
+      this.sent.push(message);
+      this.onSent(message);
+    }
   }
 
   close(code: number): void {

@@ -7,6 +7,12 @@ import { picture } from '../../../../src/cli/dev/screen/picture.ts';
 import { Screen } from '../../../../src/cli/dev/screen/screen.ts';
 import type { CliEnvironment } from '../../../../src/cli/index.ts';
 
+const NO_SPREADS = {
+  maxLeaderSpreadPerResource: 0,
+  leaderSpreadTotal: 0,
+  copySpreadTotal: 0,
+  maxCopySpreadPerResource: 0,
+};
 const setting: Setting = { banner: ['banner'], warnings: [], exports: [], program: 'evenkeel' };
 const now = { 'stream:a': { b1: 1, b2: 1 }, 'stream:s': { b1: 2, b2: 2 } };
 const two: Frame['brokers'] = ['b1', 'b2'].map((id) => ({ id, lifecycle: 'live' }));
@@ -24,12 +30,9 @@ const frame: Frame = {
   })),
   levels: {
     ...{ leaders: now, leadersTotal: { b1: 3, b2: 3 }, copiesTotal: { b1: 6, b2: 6 }, minZonesPerShard: 2 },
-    ...{
-      maxLeaderSpreadPerResource: 0,
-      leaderSpreadTotal: 0,
-      copySpreadTotal: 0,
-      maxCopySpreadPerResource: 0,
-    },
+    ...NO_SPREADS,
+    actual: NO_SPREADS,
+    leftOut: [],
   },
 };
 const drawn = (shown: Frame, columns: number, rows: number): string =>

@@ -73,7 +73,7 @@ async function leaderOf(w: BrokerWorld, address = 'b2:1') {
   const onConnection = (connection: Connection): void => {
     leader.asked = [];
     leader.send = (message) => connection.send(codec.encode(message));
-    connection.onMessage = (frame) => leader.asked.push(codec.decode(frame) as FollowMessage);
+    connection.onMessage = (frame) => leader.asked.push(...(codec.decode(frame) as FollowMessage[]));
   };
   const route = { subprotocols: [COPY_SUBPROTOCOL], maxPayloadBytes: 1_000_000, onConnection };
   const net = w.network.netOf(w.process('b2'));

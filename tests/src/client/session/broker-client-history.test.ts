@@ -39,14 +39,6 @@ describe('a broker client', () => {
     expect(node.requests.map(({ type }) => type)).toEqual(['lastStart', 'register']);
   });
 
-  it('stops, and asks for an upgrade, if the nodes do not know lastStart', async () => {
-    const { node, clock, events, start } = clientRig({ store: storeAt(11).store });
-    node.always['lastStart'] = 'unknown_method';
-    await start();
-    await clock.advance(10_000);
-    expect(events).toEqual(['refused upgrade_required']);
-  });
-
   it('forgets its position when a recovery of another lineage takes it over', async () => {
     const { node, events, start, reconnect } = clientRig({ store: storeAt(11, 6).store });
     await start();

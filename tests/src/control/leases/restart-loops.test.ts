@@ -28,8 +28,8 @@ describe('a leader that restarts every 3 s and never opens its shard', () => {
     const leader = row()?.leader ?? '';
     const { storeId, starts } = view.brokers.get(leader)!;
     brokers.get(leader)!.process.kill();
-    await w.advance(100);
     const begunMs = w.world.nowMs;
+    await w.advance(100);
     for (let n = 1; n <= 10 && row()?.leader === leader; n++) {
       const raw = await RawBroker.open(w, 'n1');
       const store = { storeId: isEmpty ? `empty-${n}` : storeId, starts: (starts ?? 0) + n };

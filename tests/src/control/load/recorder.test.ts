@@ -24,7 +24,6 @@ class Rig {
   isFailing = false;
 
   constructor(shards = 1, load?: number) {
-    this.state.view.setClusterVersion(3);
     this.shards = this.state.shards(shards, ['b1', 'b2'], load === undefined ? {} : { load });
   }
 
@@ -229,14 +228,5 @@ describe('the recorder of loads', () => {
     rig.isFailing = false;
     await rig.report(4, steady(5));
     expect(rig.row().load).toBe(5);
-  });
-
-  it('asks for no reports, and takes none, below cluster version 3', async () => {
-    const rig = new Rig();
-    expect(rig.recorder.reportMs).toBe(INTERVAL_MS);
-    rig.state.view.setClusterVersion(2);
-    expect(rig.recorder.reportMs).toBeUndefined();
-    await rig.report(20, steady(5));
-    expect(rig.entries).toEqual([]);
   });
 });

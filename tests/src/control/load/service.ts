@@ -29,7 +29,6 @@ export class Service {
   constructor(workers: number, shards: number) {
     this.#workers = Array.from({ length: workers }, (_, n) => `w${n}`);
     this.#state = new HandState(...this.#workers);
-    this.#state.view.setClusterVersion(4);
     this.#state.stream('s', shards);
     this.#shards = Array.from(
       { length: shards },

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 import { Harness } from '../../apply/harness.ts';
-import type { Command, Proposed } from '../../../../src/command/index.ts';
+import { leaseWithMarginsMs } from '../../../../src/control/leases/timings.ts';
+import { COMMAND_VERSION, type Command, type Proposed } from '../../../../src/command/index.ts';
 import { heartbeat } from '../../../../src/control/leases/heartbeats.ts';
 import { register } from '../../../../src/control/registration/register.ts';
 import { DEFAULT_BROKER_TIMINGS, type ControlOptions } from '../../../../src/control/index.ts';
@@ -14,6 +15,8 @@ function stalledLeader() {
   const timings = DEFAULT_BROKER_TIMINGS;
   const clock = new VirtualClock();
   const h = new Harness();
+  h.ok({ type: 'raiseVersion', to: COMMAND_VERSION });
+  h.ok({ type: 'setLongestLease', ms: leaseWithMarginsMs(timings) });
   const { incarnation } = h.register('b1', { storeId: 'old' });
   const log: Command[] = [];
   let isStalled = true;

@@ -53,7 +53,12 @@ describe.each<[string, Partial<BrokerRow> | null, string]>([
 describe('a heartbeat', () => {
   it('returns the lease, the term, and the lifecycle after its quorum round', async () => {
     l.onRound = async () => void put({ lifecycle: 'draining' });
-    expect(await beats()).toEqual({ lifecycle: 'draining', leaseMs: 4_000, term: TERM });
+    expect(await beats()).toEqual({
+      lifecycle: 'draining',
+      leaseMs: 4_000,
+      loadReportMs: 10_000,
+      term: TERM,
+    });
   });
 
   it.each<[string, () => unknown, string]>([
@@ -93,7 +98,7 @@ describe('gathered heartbeats', () => {
       l.term.leases.liveness.withholdLeases('b2');
     };
     const sessions = ['b1', 'b2', 'unknown', 'b3'].map((id) => sessionOf(id, 2));
-    const lease = { lifecycle: 'live', leaseMs: 4_000, term: TERM };
+    const lease = { lifecycle: 'live', leaseMs: 4_000, loadReportMs: 10_000, term: TERM };
     expect(await heartbeats(l.term, l.state.view, timings, sessions)).toEqual([lease, null, null, lease]);
     expect(rounds).toBe(1);
   });

@@ -58,7 +58,7 @@ describe('brokers and their leader', () => {
     }
     expect(lapses).toBe(0);
     // Heartbeats never enter the log.
-    expect(w.quorum.log.map(({ command }) => command.type)).toEqual(['registerBroker']);
+    expect(w.quorum.log.map(({ command }) => command.type)).toEqual(['registerBroker', 'setLongestLease']);
   });
 
   it('a broker keeps its lease however long entries wait to be applied', async () => {
@@ -82,15 +82,14 @@ describe('brokers and their leader', () => {
     const propose = leader.propose.bind(leader);
     let refused = 0;
     leader.propose = (command, options) => {
-      if (command.type !== 'setLifecycle' || refused > 0) return propose(command, options);
-      refused++;
-      b1.process.resume(true);
+      if (command.type !== 'setLifecycle') return propose(command, options);
+      if (++refused === 1) b1.process.resume(true);
       return Promise.reject(
         new EvenkeelError('overloaded', '16384 proposals are already waiting; try again later'),
       );
     };
     b1.process.stall();
-    await w.until('`down` is refused', () => refused === 1);
+    await w.until('`down` is refused', () => refused > 0);
     await w.until('it has a lease again', () => b1.client.hasLease(), 3_000);
     expect(row('b1')).toMatchObject({ lifecycle: 'live', incarnation: 1 });
   });
@@ -197,9 +196,10 @@ describe('brokers and their leader', () => {
   it('a broker whose connection breaks resumes on another node without a log entry', async () => {
     const b1 = client(w, 'b1', 's1');
     await w.until('it has a lease', () => b1.client.hasLease());
+    const entries = w.quorum.log.length;
     for (const id of ['n1', 'n2', 'n3']) w.network.breakConnections('b1', id);
     await w.until('it has resumed', () => b1.events.includes('resumed 1'));
-    expect(w.quorum.log).toHaveLength(1);
+    expect(w.quorum.log).toHaveLength(entries);
     await w.advance(3_000);
     expect(b1.client.hasLease()).toBe(true);
   });

@@ -1,6 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { MAX_STOPPING_MS } from '../../../../placement/model/index.ts';
-import { versionOf } from '../../../../placement/model/features.ts';
 import { FORGET_BROKER_AFTER_MS } from '../../../../src/control/upkeep/forget.ts';
 import { BrokerUpkeep } from '../../../../src/control/upkeep/upkeep.ts';
 import { EvenkeelError } from '../../../../src/errors.ts';
@@ -301,7 +300,6 @@ describe('a leader that lacks CPU', () => {
 
   it('allows long leases, by one entry at a time, unless they are switched off', async () => {
     const untilMs = l.nowMs + 27_500;
-    l.state.write((state) => state.setClusterVersion(versionOf('longLeases')));
     await run(5_000);
     expect(l.commands('allowLongLeases')).toEqual([{ type: 'allowLongLeases', untilMs }]);
     new BrokerUpkeep(l.term, { ...l.options, longLeases: false }).start();

@@ -1,8 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { workerLabel } from '../../../../placement/model/broker/workers.ts';
-import { AdminClient, BrokerClient } from '../../../../src/client/index.ts';
+import { BrokerClient } from '../../../../src/client/index.ts';
 import { ServiceWorld } from '../../../support/worlds/service-world.ts';
-import { worldOf } from '../../upgrade/fixture-world.ts';
 
 const SHARD = 'stream:jobs/0';
 const resources = { jobs: { shards: 1 } };
@@ -74,24 +73,6 @@ describe('a worker that asks to release a shard', () => {
     await world.call('broker.cordon', { id: 'w2' });
     expect(await only.release()).toEqual(['accepted']);
     expect((await rowOf(world)).leader).toBe('w1');
-  });
-
-  it('loses it below cluster version 4 too, where the row cannot say that its handler fails', async () => {
-    const world = new ServiceWorld();
-    await worldOf('0.2.0', 'log-only', world);
-    world.nodes = ['n1', 'n2', 'n3'].map((id) => world.begin(id, { holdClusterVersion: 3 }));
-    await world.until('a quorum', () => world.leader(world.nodes) !== undefined);
-    world.admin = new AdminClient(world.connection(world.process('admin')));
-    await world.advance(2_000);
-    const onShard = () => {
-      throw new Error('no database');
-    };
-    const bad = await world.worker('bad', { resources, onShard });
-    await world.until('a failure', () => bad.errors.length > 0);
-    const good = await world.worker('good', { resources });
-    await world.until('the move', () => good.shards().length === 1);
-    expect(await world.call('cluster.version')).toMatchObject({ version: 3 });
-    expect((await rowOf(world)).failed).toBeUndefined();
   });
 });
 

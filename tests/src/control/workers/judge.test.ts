@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { workerLabel } from '../../../../placement/model/broker/workers.ts';
-import { NEWEST_CLUSTER_VERSION, traitLabels } from '../../../../placement/model/index.ts';
+import { traitLabels } from '../../../../placement/model/index.ts';
 import { DAMPING_REASONS } from '../../../../placement/model/broker/damping.ts';
 import type { Incident, Suspect } from '../../../../src/control/workers/incidents.ts';
 import { judge, type Occasion } from '../../../../src/control/workers/judge.ts';
@@ -37,7 +37,6 @@ function outcomeOf({
 }: Case): string[] {
   const hand = new HandState();
   const state = hand.view;
-  hand.write(() => state.setClusterVersion(NEWEST_CLUSTER_VERSION));
   hand.stream('s', 4, { durable: false, replicationFactor: 1 });
   const all = ['a', 'b', 'c', 'd'].map((id) =>
     hand.broker(id, { labels, ...(workers[id] ?? (id === 'd' && { lifecycle: 'left' })) }),

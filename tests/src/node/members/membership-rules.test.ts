@@ -133,12 +133,8 @@ describe('a change of members', () => {
     await expect(change(add('b'))).rejects.toMatchObject({ code: 'no_leader', data: { leader: 'b' } });
   });
 
-  it('lets a removed id return only at a cluster version whose members all accept it', async () => {
-    const { a, change } = leader('gone');
-    a.state.clusterVersion = 1;
-    await expect(change(add('gone'))).rejects.toMatchObject({ code: 'upgrade_required' });
-    a.state.clusterVersion = 2;
-    expect(await change(add('gone'))).toMatchObject({ changed: true });
+  it('lets a removed id return', async () => {
+    expect(await leader('gone').change(add('gone'))).toMatchObject({ changed: true });
   });
 
   it('may fill the group, and not exceed it', async () => {

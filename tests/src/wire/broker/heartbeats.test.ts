@@ -1,5 +1,4 @@
 import { beforeEach, expect, it } from 'vitest';
-import { NEWEST_CLUSTER_VERSION } from '../../../../placement/model/features.ts';
 import { EvenkeelError } from '../../../../src/errors.ts';
 import { HeartbeatGatherer } from '../../../../src/wire/broker/heartbeats.ts';
 import { outcomeOf } from '../../../support/fakes/outcome.ts';
@@ -7,19 +6,13 @@ import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 
 let clock: VirtualClock;
 let gatherer: HeartbeatGatherer;
-let state: { clusterVersion: number };
 /** The brokers of each call to the leader. */
 let calls: string[][];
 let hasLeader: boolean;
 const closed = new Set<string>();
 
 beforeEach(() => {
-  [clock, state, calls, hasLeader] = [
-    new VirtualClock(),
-    { clusterVersion: NEWEST_CLUSTER_VERSION },
-    [],
-    true,
-  ];
+  [clock, calls, hasLeader] = [new VirtualClock(), [], true];
   closed.clear();
   const answerTo = ({ broker }) => (broker === 'gone' ? null : { to: broker });
   const askLeader = async (_: string, params) => {
@@ -28,7 +21,7 @@ beforeEach(() => {
     if (params.sessions) return params.sessions.map(answerTo);
     return answerTo(params) ?? Promise.reject(new EvenkeelError('must_register', 'it is down'));
   };
-  gatherer = new HeartbeatGatherer({ state, askLeader }, clock, 10_000);
+  gatherer = new HeartbeatGatherer({ askLeader }, clock, 10_000);
 });
 
 const beat = (broker: string) =>
@@ -74,10 +67,4 @@ it('does not let the leader hear a connection that has closed meanwhile', async 
   await clock.advance(250);
   expect(calls).toEqual([['a'], ['c', 'd']]);
   expect(ended?.error).toMatchObject({ code: 'unavailable' });
-});
-
-it('gathers nothing while the leader may be of release 0.3.0', () => {
-  state.clusterVersion = 4;
-  for (const broker of ['a', 'b', 'c']) beat(broker);
-  expect(calls).toEqual([['a'], ['b'], ['c']]);
 });

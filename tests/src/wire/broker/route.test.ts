@@ -39,7 +39,7 @@ describe('the surface for brokers', () => {
     const { socket, register } = connect();
     await register();
     const broker = { ...node.harness.broker('b1'), incarnation: 5, imported: true } as const;
-    node.feed.push({ revision: 2, changes: [{ kind: 'broker', broker }] });
+    node.feed.push({ revision: node.state.revision + 1, changes: [{ kind: 'broker', broker }] });
     expect(socket.closedWith).toBeNull();
   });
 

@@ -119,6 +119,7 @@ describe.each(['json', 'msgpack'] as const)('a broker session over %s', (encodin
   it('no heartbeat gets a lease once the leader has proposed that the broker is down', async () => {
     const b = await open('n1');
     await b.register('b1');
+    await b.request('heartbeat', { incarnation: 1 });
     w.quorum.writesHeld = true;
     await w.advance(6_400);
     expect(await b.request('heartbeat', { incarnation: 1 })).toMatchObject(HEARTBEAT_OK);

@@ -7,6 +7,8 @@ import { openGuard } from '../../../support/fakes/open-guard.ts';
 import { Latch, ScriptedConnection, type Message } from '../../../support/fakes/scripted-net.ts';
 import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 
+const GATHER_MS = 250;
+
 /** The surface for brokers of one node, with a leader that accepts everything and a principal that may do all. */
 export function surfaceRig() {
   const [node, clock] = [new HarnessNode(), new VirtualClock({ thorough: true })];
@@ -22,6 +24,12 @@ export function surfaceRig() {
       return { ...registered };
     });
   }
+
+  node.serve('broker.heartbeats', async ({ sessions }: { sessions: Message[] }) => {
+    for (const params of sessions) asked.push({ name: 'heartbeat', ...params });
+    await leader.pass();
+    return sessions.map(() => ({}));
+  });
 
   const usage = { calls: 0, watches: 0, charged: 0, registrations: 0, mayBeRevoked: false };
   const audit: unknown[][] = [];
@@ -57,11 +65,11 @@ export function surfaceRig() {
     const socket = new ScriptedConnection(JSON_SUBPROTOCOL);
     surface.route.onConnection(socket);
     let lastId = 0;
-    /** Returns the answer, if it comes without any time passing. */
+    /** Returns the answer, if it comes without any time passing, apart from that in which heartbeats are gathered. */
     const ask = async (type: string, fields: object = {}): Promise<Message | undefined> => {
       const id = ++lastId;
       socket.say({ id, type, incarnation: 1, shards: [], ...fields });
-      await clock.settle();
+      await (type === 'heartbeat' ? clock.advance(GATHER_MS) : clock.settle());
       return socket.sent.find((message) => message['id'] === id);
     };
     const register = (id = 'b1', incarnation: number | null = null) =>

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { statingVersions } from '../../../../src/wire/peer/versions.ts';
 import type { Message } from '../../../../raft/index.ts';
 import { EvenkeelError } from '../../../../src/errors.ts';
 import { MAX_CALL_BYTES } from '../../../../src/node/index.ts';
@@ -34,7 +35,7 @@ const HEADER = {
   to: 'a',
   fromDirectory: 'directory of b',
   toDirectory: 'directory of a',
-  bootId: 'boot 1 of b',
+  bootId: statingVersions('boot 1 of b'),
 };
 
 function beat(connection: HandConnection, round: number, header = HEADER): void {

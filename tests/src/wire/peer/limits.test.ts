@@ -1,3 +1,4 @@
+import { statingVersions } from '../../../../src/wire/peer/versions.ts';
 import { MAX_CALL_BYTES } from '../../../../src/node/index.ts';
 import { afterEach, expect, test } from 'vitest';
 import { encodeConfiguration, type Message, NO_MEMBERS } from '../../../../raft/index.ts';
@@ -140,7 +141,7 @@ test('a frame on the wrong lane closes it, and frames for an older process or di
     to: 'a',
     fromDirectory: 'directory of b',
     toDirectory: 'directory of a',
-    bootId: 'boot 1 of b',
+    bootId: statingVersions('boot 1 of b'),
   };
   const beat = (round: number): Message => ({ type: 'heartbeatReply', from: 'b', to: 'a', term: 1, round });
   const socket = await greetedLane(member.address, identityOf('b'), 'a', 'control');

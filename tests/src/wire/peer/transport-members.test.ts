@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { statingVersions } from '../../../../src/wire/peer/versions.ts';
 import { newGroup, type Configuration, type Message } from '../../../../raft/index.ts';
 import { SILENT_LOGGER } from '../../../../src/platform/logging/logger.ts';
 import { encodeMessages, type HelloFrame } from '../../../../src/wire/peer/codec.ts';
@@ -206,7 +207,7 @@ test('votes and acknowledgements of a directory that the log does not name yet d
     to: 'a',
     fromDirectory: 'directory of b',
     toDirectory: 'directory of a',
-    bootId: 'boot 1 of b',
+    bootId: statingVersions('boot 1 of b'),
   };
   const envelope = { from: 'b', to: 'a', term: 1 };
   const messages: Message[] = [

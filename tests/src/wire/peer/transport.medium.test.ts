@@ -1,4 +1,5 @@
 import { afterEach, expect, test } from 'vitest';
+import { statingVersions } from '../../../../src/wire/peer/versions.ts';
 import { newGroup, type Message } from '../../../../raft/index.ts';
 import { createSystemClock } from '../../../../src/platform/clock.ts';
 import { EvenkeelError } from '../../../../src/errors.ts';
@@ -49,7 +50,7 @@ class Member {
         clusterId: options.clusterId ?? 'test',
         memberId: id,
         directoryId: options.directoryId ?? `directory of ${id}`,
-        bootId: `boot ${boot} of ${id}`,
+        bootId: statingVersions(`boot ${boot} of ${id}`),
         bootCount: boot,
       },
       listen: options.listen ?? '127.0.0.1:0',
@@ -155,7 +156,7 @@ test.each(['its sockets close', 'it says hello'])(
     const a = new Member('a', { b: b.address });
     await a.transport.start();
     await a.until(() => a.told.length === 1);
-    Object.assign(identity, { bootId: 'boot 2 of b', bootCount: 2 });
+    Object.assign(identity, { bootId: statingVersions('boot 2 of b'), bootCount: 2 });
     if (sign === 'it says hello') {
       // The sockets of the process before it look open still.
       sockets.push(await greetedLane(a.transport.address, identity, 'a', 'control'));

@@ -4,9 +4,6 @@ import { afterAll, beforeEach, expect, it } from 'vitest';
 import { restoredState } from '../../../../../src/apply/index.ts';
 import { backupParts, decodeBackup } from '../../../../../src/backup/file.ts';
 import { storeInRotation } from '../../../../../src/cli/commands/backup/rotation.ts';
-import { fromCluster } from '../../../../../src/cli/commands/backup/sources.ts';
-import type { AdminClient } from '../../../../../src/client/index.ts';
-import { EvenkeelError } from '../../../../../src/errors.ts';
 import { captureRows } from '../../../../../src/state/index.ts';
 import { temporaryDirectory } from '../../../../support/data-directories.ts';
 import { SecuredNodes } from '../../../../support/worlds/secured-nodes.ts';
@@ -50,20 +47,8 @@ it('a backup to a pipe whose reader has gone fails, and does not count', async (
   expect(activity.lastBackupAtMs).toBeGreaterThan(0);
 });
 
-it('a node that knows no confirmation gets none', async () => {
-  const calls: string[] = [];
-  const call = async (method: string, params: object) => {
-    calls.push(method);
-    if ('willConfirm' in params) throw new EvenkeelError('invalid_argument', 'unknown parameter');
-    return { member: 'n1', backupId: 1, revision: 5 };
-  };
-  const source = await fromCluster({ call } as unknown as AdminClient, false);
-  await source.confirm();
-  expect([source.revision, calls]).toEqual([5, ['backup.begin', 'backup.begin']]);
-});
-
 it('--keep deletes leftovers and the oldest backups, and nothing else', async () => {
-  const leftovers = [`${oldName(4)}.new`, `${oldName(5)}.0a1b2c3d.tmp`];
+  const leftovers = [`${oldName(5)}.0a1b2c3d.tmp`];
   for (const name of [oldName(1), oldName(2), oldName(3), 'mine.backup', ...leftovers])
     writeFileSync(join(folder, name), 'damaged');
   const { file } = JSON.parse((await backup([folder, '--keep', '2', '-o', 'json'])).out);
@@ -141,15 +126,16 @@ it('no backup replaces a file of a newer release, which it cannot compare', asyn
   expect(readFileSync(file).equals(newer)).toBe(true);
 });
 
-it("a newer release's backup is stored and rotated, and only its readers say newer_format", async () => {
+it("a newer release's backup is refused with newer_format, and replaces no other", async () => {
   const { header, state } = decodeBackup(await (await RestoredWorld.start(['b1'])).backup(), 'the file');
-  state.setClusterVersion(state.clusterVersion + 1);
   const fileAt = (createdAtMs: number) =>
     Buffer.concat([...backupParts({ ...header, createdAtMs }, captureRows(state))]);
   const rotation = { folder, keep: 1, mode: 0o600 };
-  await storeInRotation(fileAt(1_000), rotation);
-  const stored = await storeInRotation(fileAt(2_000), rotation);
-  expect([inFolder().length, readFileSync(stored).equals(fileAt(2_000))]).toEqual([1, true]);
+  const stored = await storeInRotation(fileAt(1_000), rotation);
+  state.setClusterVersion(state.clusterVersion + 1);
+  await expect(storeInRotation(fileAt(2_000), rotation)).rejects.toMatchObject({ code: 'newer_format' });
+  expect(inFolder().map((name) => join(folder, name))).toEqual([stored]);
+  writeFileSync(stored, fileAt(2_000));
   for (const args of [
     ['backup', 'verify', stored],
     ['restore', stored, '--data-dir', join(folder, 'node')],

@@ -160,6 +160,7 @@ describe('a follower', () => {
     sink.follow(log, 6);
     await clock.settle();
     sink.follow(await logsOf(store).openShard(shard, 2), 6);
+    await clock.settle();
     expect(net.last.take()).toEqual([follow(2, 4, 6), follow(0, 0, 6)]);
   });
 

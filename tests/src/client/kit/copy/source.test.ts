@@ -7,6 +7,9 @@ import { decode, encode } from '../../../../support/clients/frames.ts';
 import { ScriptedConnection } from '../../../../support/fakes/scripted-net.ts';
 import { CLOSE } from '../../../../../src/platform/net/close-codes.ts';
 
+/** Sends each message in a frame of its own, so that a test need not wait for the end of the turn. */
+const AT_ONCE = { defer: (work: () => void) => work() };
+
 /** A leader's end of one connection. Where it leads nothing it refuses every copy that it lets speak. */
 function connected(led?: LedShard) {
   const registered = { incarnation: 2 };
@@ -14,7 +17,7 @@ function connected(led?: LedShard) {
   const closed: number[] = [];
   const connection: Connection = {
     ...{ subprotocol: '', remoteAddress: 'b2:1', bufferedBytes: 0 },
-    send: (frame) => void sent.push(decode(frame)),
+    send: (frame) => void sent.push(...[decode(frame)].flat()),
     close: (code) => void closed.push(code),
     terminate: () => {},
     onMessage: () => {},
@@ -22,6 +25,7 @@ function connected(led?: LedShard) {
   };
   void new CopySource(
     {
+      clock: AT_ONCE,
       clusterId: 'test',
       led: () => led,
       incarnationOf: () => registered.incarnation,
@@ -115,7 +119,10 @@ describe('the connection of a follower to its leader', () => {
       return { epoch: 3, ...methods } as unknown as LedShard;
     };
     const ended = (): void => void calls.push('ended');
-    const source = new CopySource({ clusterId: 'test', led, incarnationOf: () => 1, ended }, connection);
+    const source = new CopySource(
+      { clock: AT_ONCE, clusterId: 'test', led, incarnationOf: () => 1, ended },
+      connection,
+    );
     for (const message of messages) connection.say(message);
     return { connection, calls, source };
   }

@@ -15,7 +15,7 @@ beforeEach(() => {
   const { node } = c;
   node.members = ['n1', 'n2'].map((id) => ({ id, address: `${id}:1`, directory: id, voter: true }));
   node.serve('cluster.concerns', async () => NO_CONCERNS);
-  const status = { role: 'follower', term: 3, commitIndex: 9, appliedIndex: 9, ready: true };
+  const status = { role: 'follower', term: 3, commitIndex: 9, appliedIndex: 9, ready: true, version: null };
   other = { 'node.status': { ...status, stateHash: 'other', hashAt: state.view.hashAt } };
   const unreachable = node.onAskMember;
   node.onAskMember = async (id, service) => (id === 'n2' && other[service]) || unreachable(id, service);
@@ -50,7 +50,7 @@ describe('cluster.health', () => {
   it.each<[string, () => unknown]>([
     ['members: n2 is still catching up', () => says({ ready: false })],
     ['members: n2 cannot be reached at n2:1', () => [(other = {}), (c.node.members[1].voter = false)]],
-    ['hashes: n2 has another state than a member at the same index 1', () => says({ appliedIndex: 1 })],
+    ['hashes: n2 has another state than a member at the same index 2', () => says({ appliedIndex: 2 })],
     [
       'hashes: n2 has another state than a member at the same mark 0',
       () => says({ hashAt: { index: 0, hash: 'x' } }),

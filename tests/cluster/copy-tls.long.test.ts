@@ -1,17 +1,15 @@
-// Follows "Switch running brokers" of docs/guides/secure.md, from brokers of release 0.4.0, under appends.
+// Follows "Switch running brokers" of docs/guides/secure.md, under appends.
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
-import { Cluster, freePorts, MAIN, until, type Process } from '../../support/processes/cluster.ts';
-import { adminOf, initSecrets, securedEnv } from '../../support/processes/secured-cluster.ts';
-import { runCli } from '../../support/worlds/cli.ts';
-import { earlier } from './upgrade.ts';
+import { Cluster, freePorts, until, type Process } from '../support/processes/cluster.ts';
+import { adminOf, initSecrets, securedEnv } from '../support/processes/secured-cluster.ts';
+import { runCli } from '../support/worlds/cli.ts';
 
-const release = earlier('0.4.0');
 const BROKERS = ['b1', 'b2', 'b3'];
 const SHARDS = ['s/0', 's/1', 's/2'];
 
-it.skipIf(release.isMissing)(
+it(
   'running brokers switch to TLS, get back in sync at each step, and lose nothing',
   { timeout: 600_000 },
   async () => {
@@ -39,7 +37,6 @@ it.skipIf(release.isMissing)(
     async function restart(id: string, mode?: string): Promise<void> {
       const keys = await issue(mode ? `broker/${id} --copy-tls` : `broker/${id}`);
       await running.get(id)?.kill('SIGTERM');
-      cluster.main = mode ? MAIN : release.main();
       const broker = cluster.run([
         ...['broker', 'run', '--id', id, '--cluster-id', 'test', '--data-dir', join(cluster.directory, id)],
         ...['--listen', `127.0.0.1:${ports[BROKERS.indexOf(id)]}`, ...keys],

@@ -1,7 +1,0 @@
-import { testClientsOf } from './old-clients.ts';
-import { testPlannersBeside } from './planners.ts';
-import { testUpgradeFrom } from './with-service.ts';
-
-testUpgradeFrom('0.5.0', 6);
-testPlannersBeside('0.5.0', 6);
-testClientsOf('0.5.0');
