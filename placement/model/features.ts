@@ -1,5 +1,5 @@
 // Which cluster version enables which feature. No other file compares a cluster version with a number, and
-// the tables in the manual are generated from this file.
+// the table in the manual is generated from this file.
 
 /**
  * The version of a cluster whose log has never raised the version. A member that states no range of versions
@@ -31,8 +31,6 @@ export const NEWEST_CLUSTER_VERSION = Math.max(...Object.keys(FIRST_RELEASES).ma
 
 interface FeatureRow {
   readonly since: keyof typeof FIRST_RELEASES;
-  /** What the feature gives an operator. */
-  readonly enables: string;
   /** What members of earlier versions could not read, or would decide differently. */
   readonly changes: string;
 }
@@ -44,164 +42,118 @@ interface FeatureRow {
 export const FEATURES = {
   storedVersion: {
     since: 2,
-    enables: 'the cluster version itself',
     changes: 'the entry that raises the version; snapshot format 4, whose header has `clusterVersion`',
   },
   restore: {
     since: 2,
-    enables: '`restore` and `shard adopt`',
     changes:
       "the entries that adopt a copy, take a broker's inventory and resume shards, with their events; the last restore in a snapshot's header",
   },
-  returningMembers: {
-    since: 2,
-    enables: '`member add` of a removed id',
-    changes: 'a change of members may name a removed id',
-  },
   workers: {
     since: 2,
-    enables: 'workers',
     changes: 'the labels that make a broker a worker, and that reserve a resource for workers',
   },
   measures: {
     since: 3,
-    enables: 'the loads and sizes of shards',
     changes:
       '`load` and `sizeBytes` of assignments and the entry that writes them; `loadTolerance`; the reason `load` and the event `load_changed`',
   },
   batches: {
     since: 4,
-    enables: 'fewer log entries in large fleets',
     changes: 'an entry that carries the commands of many brokers',
   },
   evidence: {
     since: 4,
-    enables: 'copies that are set aside in a recovery',
     changes:
       "`resumed` of an assignment, `namedAt` and `abandoned` of a resource, `kept` of a broker, and `revision` of the last restore. A restored cluster judges a broker's inventory by them, and does not wait for workers",
   },
   prices: {
     since: 4,
-    enables: 'copy budgets and `sizeTolerance`',
     changes:
       '`sizeTolerance`, `copyBudget` and `copyBudgetBytes` of the policy; `price`, `gain`, `deferred` and `minimumLeaderMovesForCopies` of a layout; the event `size_changed`',
   },
-  fairShares: {
-    since: 4,
-    enables: 'balanced load beside a shard or zone that is too hot',
-    changes: 'layouts set aside a broker whose load cannot be lowered, and balance the others',
-  },
   nonExclusive: {
     since: 4,
-    enables: 'resources without exclusive owners',
     changes: '`exclusive` of a resource',
   },
   failingWorkers: {
     since: 4,
-    enables: 'moves away from failing handlers',
     changes:
       "`failed` of an assignment, and `earlierHeardAtMs` of a broker. A worker's damping follows from the crash of its predecessor, which the registration names",
   },
   ownPace: {
     since: 4,
-    enables: 'the pace and the deploys of workers',
     changes:
       '`ephemeralSettleMs` and `ephemeralMovesPerBroker` of the policy, and `settleMs` and `movesPerBroker` of a resource',
   },
   clockEpochs: {
     since: 5,
-    enables: 'epochs that rise even if the nodes go back in time',
     changes: 'a new epoch is at least 200 times the wall time of its entry, in ms',
   },
   strandedStores: {
     since: 5,
-    enables: 'lasting findings about refused and replaced data directories, and `broker dismiss`',
     changes:
       "`stranded` of a snapshot's `origin`, the entries that add to it and dismiss from it, and the events `broker_refused` and `records_dismissed`",
   },
   finalExclusivity: {
     since: 5,
-    enables: 'protection from `--no-exclusive`',
     changes:
       'a protected resource refuses to give up exclusive owners; `exclusive` of the resources in an inventory',
   },
   revivals: {
     since: 5,
-    enables: 'workers that keep their shards when they return from a silence',
     changes: 'the entry that declares a broker gone may also declare a worker `live` again',
-  },
-  byteShares: {
-    since: 5,
-    enables: '`sizeTolerance` in uneven zones and under caps',
-    changes: "a broker's share of bytes follows from its share of copies, and not from its weight alone",
-  },
-  gatheredHeartbeats: {
-    since: 5,
-    enables: 'fleets that cost little CPU at rest',
-    changes: 'no entry; a member passes many heartbeats to the Raft leader in one call',
   },
   longLeases: {
     since: 5,
-    enables: 'longer leases while the Raft leader lacks CPU',
     changes: "`longLeasesUntilMs` of a snapshot's header, and the entry that raises it",
   },
   containment: {
     since: 5,
-    enables: 'parked shards, trials of releases, and failures that count against nobody',
     changes:
       '`parked` of an assignment, and `untried` and `redeployed` of a worker, with their entries and events. The Raft leader, and not the report of a failing shard, decides which worker is damped',
   },
   numberedSnapshots: {
     since: 6,
-    enables: 'snapshots that an earlier release recognises as newer',
     changes: "a snapshot's format is the cluster version",
   },
   epochControl: {
     since: 6,
-    enables: '`cluster epochs widen` and `raise`, and epochs that rise above those of returning workers',
     changes:
       "`countsEpochs` of a snapshot's `origin`, which a rise from versions 2 to 4 sets; the entries that widen and raise epochs, and the event `epochs_raised`",
   },
   confirmedTime: {
     since: 6,
-    enables: 'tokens that outlive a wrong clock',
     changes: '`keepsExpired` of the entry that creates a token',
   },
   replacedStores: {
     since: 6,
-    enables: 'findings about the records of a replaced process',
     changes: 'the entry that adds the kept copies of a replaced process to `stranded`',
   },
   balancedTotals: {
     since: 6,
-    enables: 'balanced totals of copies in uneven zones',
     changes:
       '`balanceTotals` of the policy, which the rise of a cluster with zones and shards sets to `false`',
   },
   backOff: {
     since: 6,
-    enables: 'a back-off from 10 s for a worker whose handlers fail',
     changes: '`forMs` of the entry that judges a worker',
   },
   quickFailovers: {
     since: 6,
-    enables: 'quick failovers after a crash',
     changes:
       '`leaseOver` of a broker, and of the entry that declares it down; the entry that notes a stall; the events `owner_died` and `lease_lost`',
   },
   quickRestarts: {
     since: 7,
-    enables: 'quicker restarts of brokers with many copies',
     changes: 'a broker that returns with its store leaves the assignments unchanged that it follows in sync',
   },
   unreachableBrokers: {
     since: 8,
-    enables: 'no leaderships for a broker that other brokers cannot reach',
     changes: '`unreachable` of a broker, and of the entry that sets its condition',
   },
   recordedLeases: {
     since: 8,
-    enables: 'one owner of a shard although the nodes have different timings',
     changes: "`longestLeaseMs` of a snapshot's header, and the entry that sets it",
   },
 } as const satisfies Record<string, FeatureRow>;

@@ -5,7 +5,7 @@ export const MINI_SEARCH = {
   searchOptions: {
     boostDocument: (id) => {
       if (/guides\/|tutorial|reference\/errors/.test(id)) return 3;
-      return /archive|internals|repository|spec\//.test(id) ? 0.3 : 1;
+      return /internals|repository|spec\//.test(id) ? 0.3 : 1;
     },
   },
 };

@@ -18,7 +18,7 @@ import { LIMITS, limitTable } from '../../scripts/reference/limit-reference.ts';
 import { alerts, metrics } from '../../scripts/reference/metric-reference.ts';
 import { readPage, ROOT } from '../../scripts/reference/pages.ts';
 import { roleTables } from '../../scripts/reference/roles.ts';
-import { featureTable, versionTable } from '../../scripts/reference/version-reference.ts';
+import { featureTable } from '../../scripts/reference/version-reference.ts';
 import { workerTimes } from '../../scripts/reference/times-reference.ts';
 
 type Section = readonly [page: string, name: string, generate: () => string | Promise<string>];
@@ -52,7 +52,6 @@ const SECTIONS: readonly Section[] = [
   ['events.md', 'history events', historyEvents],
   ['../internals/workers.md', 'times', workerTimes],
   ['../internals/formats.md', 'features', featureTable],
-  ['compatibility.md', 'cluster versions', versionTable],
   ['metrics.md', 'metrics', metrics],
   ['metrics.md', 'alerts', alerts],
   ...Object.entries(ROWS).map(([name, fields]): Section => ['cluster-file.md', name, () => tableOf(fields)]),
