@@ -60,7 +60,6 @@ afterEach(() => admin.stop());
 const concerns = (wrong: object = {}): object => ({
   nowMs: 1_000_000,
   blocked: { reasons: {}, example: null },
-  stuck: { count: 0, longest: null },
   unheard: [],
   downAfterMs: 6_500,
   ...wrong,
@@ -306,8 +305,8 @@ n1  127.0.0.1:7501  yes
     harness.register('b1');
     const quiet = (await run('cluster health')).out;
     expect(quiet).toContain('[+] leaders: 2 shards without a serving leader; 2 of them moving to a leader\n');
-    const longest = { shard: 'stream:perf-quorum/0', forMs: 42_000 };
-    admin.node.serve('cluster.concerns', async () => concerns({ stuck: { count: 2, longest } }));
+    const waits = [['stream:perf-quorum/0', 42_000]];
+    admin.node.serve('shard.observations', async () => ({ nowMs: 0, absent: [], reports: [], waits }));
     const { code, out } = await run('cluster health');
     expect(code).toBe(10);
     expect(out).toContain(

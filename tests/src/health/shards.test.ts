@@ -13,9 +13,10 @@ const SIX = ['x1', 'x2', 'x3', 'x4', 'x5', 'x6'];
 const MODE = { untilMs: NOW_MS + 600_000, reason: '' };
 let state: HandState;
 let concerns: Concerns;
+let waits: [shard: string, forMs: number][];
 
 beforeEach(() => {
-  [state, concerns] = [new HandState('b1', 'b2'), NO_CONCERNS];
+  [state, concerns, waits] = [new HandState('b1', 'b2'), NO_CONCERNS, []];
   state.stream('s', 2);
   state.shard(S0, ['b1', 'b2']);
   state.shard(S1, ['b2', 'b1']);
@@ -23,12 +24,11 @@ beforeEach(() => {
 
 function checks() {
   const absent = concerns.unheard.map((each) => ({ ...each, presence: 'silent' }) as const);
-  const { longest } = concerns.stuck;
   const observed = {
     nowMs: NOW_MS,
     absent,
     reports: [],
-    waits: longest ? [[longest.shard, longest.forMs] as const] : [],
+    waits,
   };
   return shardChecks(new Conditions(state.view, observed), new VirtualClock(), concerns);
 }
@@ -63,7 +63,7 @@ it('a healthy cluster passes the checks of its shards, and has none that does no
   ]);
 });
 
-const stuck = { count: 3, longest: { shard: S0, forMs: 12_000 } };
+const waitsLong = () => (waits = [[S0, 12_000]]);
 
 describeCheck('leaders', [
   [
@@ -89,13 +89,13 @@ describeCheck('leaders', [
     'a drain takes too long',
     false,
     'stream:s/0 (on b1, for 12 s): its owner does not finish the hand-over: check the log of b1',
-    () => [s0({ state: 'draining' }), told({ stuck })],
+    () => [s0({ state: 'draining' }), waitsLong()],
   ],
   [
     'a confirmation takes too long',
     false,
     'its owner does not confirm it',
-    () => [s0({ state: 'assigning' }), told({ stuck })],
+    () => [s0({ state: 'assigning' }), waitsLong()],
   ],
 ]);
 

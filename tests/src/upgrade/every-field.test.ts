@@ -43,9 +43,11 @@ describe.each(SETS_OF_NEWEST_FORMATS)('a cluster with every field of %s', (set) 
     await expectRecords(world, state, fixture);
   });
 
-  test('has a backup of format 2 that is read whole', () => {
+  test('has a backup that is read whole', () => {
     const bytes = readFileSync(fixturePath(set, 'every-field.backup'));
-    expect(JSON.parse(bytes.toString().split('\n')[1]!)).toMatchObject({ format: 2 });
+    // Releases up to 0.10.0 wrote format 2, which has the state in its line of JSON.
+    const { format = 1 } = JSON.parse(bytes.toString().split('\n')[1]!);
+    expect(format).toBe(fixture.clusterVersion <= 8 ? 2 : 1);
     const { state } = decodeBackup(bytes, 'the backup');
     expect([state.origin, state.clusterVersion]).toEqual([fixture.origin, fixture.clusterVersion]);
     expect(state.assignments.get('stream:jobs/0')?.parked?.reason).toBe('a bad record');

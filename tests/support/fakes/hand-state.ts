@@ -26,10 +26,8 @@ export class HandState {
 
   /** Starts with these live brokers. */
   constructor(...brokers: string[]) {
-    this.write((state) => {
-      state.setClusterVersion(NEWEST_CLUSTER_VERSION);
-      state.setLongestLease(leaseWithMarginsMs(DEFAULT_BROKER_TIMINGS));
-    });
+    this.view.setClusterVersion(NEWEST_CLUSTER_VERSION);
+    this.view.setLongestLease(leaseWithMarginsMs(DEFAULT_BROKER_TIMINGS));
     for (const id of brokers) this.broker(id);
   }
 

@@ -316,6 +316,7 @@ describe('a leader that lacks CPU', () => {
   });
 
   it('waits three times as long for a confirmation', async () => {
+    l.isSlow = false;
     neverServed();
     await run(3 * 500 - 1);
     expect(l.commands('abandonShard')).toEqual([]);

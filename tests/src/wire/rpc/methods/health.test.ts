@@ -50,7 +50,7 @@ describe('cluster.health', () => {
   it.each<[string, () => unknown]>([
     ['members: n2 is still catching up', () => says({ ready: false })],
     ['members: n2 cannot be reached at n2:1', () => [(other = {}), (c.node.members[1].voter = false)]],
-    ['hashes: n2 has another state than a member at the same index 2', () => says({ appliedIndex: 2 })],
+    ['hashes: n2 has another state than a member at the same index 1', () => says({ appliedIndex: 1 })],
     [
       'hashes: n2 has another state than a member at the same mark 0',
       () => says({ hashAt: { index: 0, hash: 'x' } }),
