@@ -20,8 +20,10 @@ export default defineConfig({
   logLevel: 'warn',
   plugins: [licences],
   worker: { format: 'es', rolldownOptions: { checks: { bundlerTimings: false } } },
-  // Only the reader of YAML needs it, and the what-if worker reads JSON.
-  resolve: { alias: { 'node:module': '/src/what-if/no-modules.ts' } },
+  // The what-if worker reads only JSON that the console has written, so it needs no package to parse files.
+  resolve: {
+    alias: [{ find: /^.*\/encoding\/(?:document|yaml)\.ts$/, replacement: '/src/what-if/no-parsers.ts' }],
+  },
   build: {
     outDir: '../dist/console',
     emptyOutDir: true,

@@ -1,11 +1,11 @@
 // Builds the binary. Node takes longer to find, link and compile hundreds of modules than to run them, so this joins
-// the program and its packages into a few files. The library keeps the files that tsc has written, apart from one.
+// the program and its packages into a few files. The library keeps the files that tsc has written, apart from two.
 import { chmodSync, rmSync, writeFileSync } from 'node:fs';
 import { builtinModules } from 'node:module';
 import { join, relative, sep } from 'node:path';
 import { build } from 'rolldown';
 import { esmExternalRequirePlugin } from 'rolldown/plugins';
-import { licencesText, WITHOUT_NATIVE_WS } from './bundling.mjs';
+import { licencesText, WITH_JSONC_MODULES, WITHOUT_NATIVE_WS } from './bundling.mjs';
 
 const SOURCES = join(import.meta.dirname, '..', 'src');
 const BUILT = join(import.meta.dirname, '..', 'dist', 'src');
@@ -39,6 +39,7 @@ const [{ output }] = await build([
     input: join(SOURCES, 'program.ts'),
     platform: 'node',
     external: NATIVE,
+    resolve: WITH_JSONC_MODULES,
     treeshake: { moduleSideEffects: (id, isExternal) => !isExternal },
     plugins: [keepPlaces],
     output: {
@@ -61,6 +62,16 @@ const [{ output }] = await build([
       file: join(BUILT, 'platform', 'net', 'ws.js'),
       comments: false,
       postBanner: '// The package ws. Its licence is in ../../bundle/LICENSES.txt.',
+    },
+  },
+  {
+    input: join(SOURCES, 'platform', 'encoding', 'jsonc.ts'),
+    platform: 'neutral',
+    resolve: WITH_JSONC_MODULES,
+    output: {
+      file: join(BUILT, 'platform', 'encoding', 'jsonc.js'),
+      comments: false,
+      postBanner: '// The package jsonc-parser. Its licence is in ../../bundle/LICENSES.txt.',
     },
   },
   ...ALONE.map((entry) => ({

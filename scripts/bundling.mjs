@@ -7,6 +7,9 @@ export const WITHOUT_NATIVE_WS = {
   define: { 'process.env.WS_NO_BUFFER_UTIL': 'true', 'process.env.WS_NO_UTF_8_VALIDATE': 'true' },
 };
 
+/** A `resolve` that takes the ES modules of `jsonc-parser`. Its main file hides its calls of `require` from bundlers. */
+export const WITH_JSONC_MODULES = { alias: { 'jsonc-parser': 'jsonc-parser/lib/esm/main.js' } };
+
 /** Returns the text of a file with the licences of the packages that these chunks contain. */
 export function licencesText(chunks) {
   return `${licences(chunks).join(`\n\n${'-'.repeat(80)}\n\n`)}\n`;

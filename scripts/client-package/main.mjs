@@ -1,12 +1,12 @@
 // Makes the package `@evenkeel/client` in dist/client. It needs the declarations that tsc has written.
-// `ws` and `msgpackr` are bundled: as dependencies, the first cannot be bundled as an ES module, and the second
-// installs native code.
+// It bundles every package that it uses. As dependencies, `ws` and `jsonc-parser` could not be bundled by a
+// program, and `msgpackr` would install native code.
 import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { builtinModules } from 'node:module';
 import { join } from 'node:path';
 import { build } from 'rolldown';
 import { esmExternalRequirePlugin } from 'rolldown/plugins';
-import { licencesText, WITHOUT_NATIVE_WS } from '../bundling.mjs';
+import { licencesText, WITH_JSONC_MODULES, WITHOUT_NATIVE_WS } from '../bundling.mjs';
 import { writeTypes } from './types.mjs';
 
 const ROOT = join(import.meta.dirname, '..', '..');
@@ -25,8 +25,9 @@ function exportOf(entry) {
 }
 
 function manifest() {
-  const { version, license, author, keywords, engines, repository, bugs, homepage, dependencies } =
-    JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+  const { version, license, author, keywords, engines, repository, bugs, homepage } = JSON.parse(
+    readFileSync(join(ROOT, 'package.json'), 'utf8'),
+  );
   return {
     name: '@evenkeel/client',
     description: 'Joins a service to an evenkeel cluster, which gives each key one owner at a time.',
@@ -40,9 +41,7 @@ function manifest() {
       ...Object.fromEntries(ENTRIES.map((entry) => [entry.path, exportOf(entry)])),
       './package.json': './package.json',
     },
-    // The client loads yaml only for a file of profiles that is not plain JSON.
     // `evenkeel` must not be named even as an optional peer, because npm would then keep it under `--omit=dev`.
-    dependencies: { yaml: dependencies.yaml },
     publishConfig: { access: 'public' },
   };
 }
@@ -65,7 +64,11 @@ const outputTo = (file, format) => ({
 });
 
 function bundlesOf({ name, source }) {
-  const common = { input: join(ROOT, `${source}.ts`), transform: WITHOUT_NATIVE_WS };
+  const common = {
+    input: join(ROOT, `${source}.ts`),
+    transform: WITHOUT_NATIVE_WS,
+    resolve: WITH_JSONC_MODULES,
+  };
   return [
     {
       ...common,

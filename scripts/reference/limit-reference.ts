@@ -20,7 +20,7 @@ import { ENTRY_PAUSE_MS } from '../../src/control/load/recorder.ts';
 import { MAX_GROUP_MEMBERS } from '../../src/node/members/membership.ts';
 import { MAX_ITEMS } from '../../src/platform/encoding/lengths.ts';
 import { MAX_MSGPACK_NESTING } from '../../src/platform/encoding/msgpack-decoder.ts';
-import { MAX_DEPTH } from '../../src/platform/encoding/yaml.ts';
+import { MAX_DEPTH } from '../../src/platform/encoding/file-limits.ts';
 import {
   DEFAULT_CONNECTIONS_PER_ADDRESS,
   MAX_CONNECTIONS,

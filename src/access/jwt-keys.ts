@@ -3,7 +3,7 @@ import type { Clock } from '../platform/clock.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { Disk } from '../platform/disk/disk.ts';
 import type { Logger } from '../platform/logging/logger.ts';
-import { decodeLeniently } from '../platform/encoding/text-file.ts';
+import { decodeText } from '../platform/encoding/decode-text.ts';
 import { Backoff } from '../platform/backoff.ts';
 
 /** A file of keys is read again after this time, so that keys change without a restart. */
@@ -97,7 +97,7 @@ export class IssuerKeys {
     const { clock, disk, logger } = this.#around;
     const bytes = this.#isUrl ? await download(this.#source) : await disk.readFile(this.#source);
     if (bytes === null) throw new Error('it does not exist');
-    this.#keys = this.#parse(decodeLeniently(bytes));
+    this.#keys = this.#parse(decodeText(bytes, 'it'));
     this.#readAtMs = clock.now();
     if (this.#outage !== null) logger.info({}, 'the keys of the JWT issuer can be read again');
     this.#outage = null;

@@ -2,7 +2,7 @@ import type { Clock } from '../platform/clock.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { Disk } from '../platform/disk/disk.ts';
 import type { Logger } from '../platform/logging/logger.ts';
-import { decodeLeniently } from '../platform/encoding/text-file.ts';
+import { decodeText } from '../platform/encoding/decode-text.ts';
 import { unawaited } from '../platform/unawaited.ts';
 import type { GuardOptions } from './guard.ts';
 import { createJwtVerifier } from './jwt.ts';
@@ -53,7 +53,7 @@ async function followVerifier(path: string, disk: Disk): Promise<() => string> {
 
 async function readVerifier(path: string, disk: Disk): Promise<string> {
   const bytes = await disk.readFile(path).catch(() => null);
-  const verifier = bytes === null ? '' : decodeLeniently(bytes).trim();
+  const verifier = bytes === null ? '' : decodeText(bytes, path).trim();
   if (idOfVerifier(verifier) !== null) return verifier;
   const problem = bytes === null ? 'cannot be read' : 'is not the hash of a token';
   throw new EvenkeelError(

@@ -2,7 +2,6 @@ import * as z from 'zod';
 import { newResourceFields, resourceKey, type Resource } from '../../placement/model/index.ts';
 import { MAX_RESOURCE_CHANGES, resourceProblem } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
-import { withoutCodeBlock } from '../platform/encoding/code-block.ts';
 import { parseYaml, type YamlDocument } from '../platform/encoding/yaml.ts';
 import { issueText, place, safeRead } from './parse.ts';
 import { FILE_VALUES } from './schema.ts';
@@ -38,7 +37,7 @@ export interface ListedResource {
  */
 export function parseResourceFile(text: string, name: string): ListedResource[] {
   // JSON is parsed as YAML too, since only the YAML parser gives the line of each resource.
-  const documents = parseYaml(withoutCodeBlock(text), name);
+  const documents = parseYaml(text, name);
   // An empty file is refused. With `--prune`, the empty output of a failed program would otherwise delete
   // everything.
   if (documents.length === 0)

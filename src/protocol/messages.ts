@@ -1,7 +1,6 @@
 import type { Assignment, Broker, BrokerRegistration, Lifecycle } from '../../placement/model/index.ts';
 import type { ReportedCause } from '../../placement/model/shard/condition.ts';
 import type { ErrorCode } from '../errors.ts';
-import { REQUEST_JSON } from '../platform/encoding/lengths.ts';
 import { decodeFrame, encodeFrame } from '../platform/encoding/msgpack.ts';
 import { parseStrictJson } from '../platform/encoding/strict-json.ts';
 
@@ -338,7 +337,7 @@ const jsonCodec: BrokerCodec = {
   encode: (message) => JSON.stringify(message),
   decode(frame) {
     if (typeof frame !== 'string') throw new Error('a binary frame arrived on a JSON connection');
-    return parseStrictJson(frame, 'the frame', REQUEST_JSON);
+    return parseStrictJson(frame, 'the frame');
   },
 };
 

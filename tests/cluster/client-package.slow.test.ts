@@ -28,8 +28,7 @@ function project(name: string, hasEvenkeel: boolean) {
   const modules = join(directory, name, 'node_modules');
   cpSync(PACKAGE, join(modules, '@evenkeel/client'), { recursive: true });
   mkdirSync(join(modules, '@types'));
-  for (const other of ['@types/node', 'yaml'])
-    symlinkSync(join(ROOT, 'node_modules', other), join(modules, other));
+  symlinkSync(join(ROOT, 'node_modules', '@types/node'), join(modules, '@types/node'));
   if (hasEvenkeel) symlinkSync(ROOT, join(modules, 'evenkeel'));
   return join(directory, name);
 }

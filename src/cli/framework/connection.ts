@@ -1,4 +1,4 @@
-import { Option } from 'commander';
+import { InvalidArgumentError, Option } from 'commander';
 import type { Connecting } from '../../client/connecting/connection-options.ts';
 import {
   DEFAULT_ENDPOINT,
@@ -8,10 +8,8 @@ import {
   VARIABLES,
   type Settings,
 } from '../../client/connecting/settings.ts';
-import { addressOfEndpoint } from '../../platform/net/address.ts';
 import { didYouMean } from '../../platform/text/similar.ts';
 import { unknownVariables } from '../../platform/process/variables.ts';
-import { parseList } from './arguments.ts';
 import type { CliCommand } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
 import { profileNamed, readProfiles, type Profile } from '../../client/connecting/profiles.ts';
@@ -44,18 +42,19 @@ export const CLIENT_VARIABLES: readonly string[] = [VARIABLES.endpoints, ...CRED
 /** What every client of a cluster is built from. */
 export type ClientSettings = Connecting;
 
-/** The options of `addSettingOptions`. `endpoints` has the value of each `--endpoints`. */
-export type SettingFlags = Omit<Profile, 'endpoints'> & { readonly endpoints?: readonly string[] };
-
-function collect(text: string, before: readonly string[] = []): string[] {
-  return [...before.filter((earlier) => earlier !== text), text];
+/** Refuses a second `--endpoints`, which could mean either another cluster or more nodes of the same one. */
+function onlyOnce(text: string, before?: string): string {
+  if (before === undefined) return text;
+  throw new InvalidArgumentError(
+    '--endpoints is given twice. Give it once, with the nodes of one cluster: --endpoints a,b,c',
+  );
 }
 
 /** Adds the options that a profile can keep. */
 export function addSettingOptions(command: CliCommand): CliCommand {
   for (const [setting, flags, description] of SETTINGS) {
     const option = new Option(flags, `${description} (${VARIABLES[setting]})`).helpGroup(CONNECTION_GROUP);
-    command.addOption(setting === 'endpoints' ? option.argParser(collect) : option);
+    command.addOption(setting === 'endpoints' ? option.argParser(onlyOnce) : option);
   }
   return command;
 }
@@ -77,7 +76,7 @@ export async function resolveConnection(
 ): Promise<ClientSettings> {
   const { env } = environment;
   warnOfMistypedVariables(environment);
-  const flags = command.opts<SettingFlags & { profile?: string }>();
+  const flags = command.opts<Profile & { profile?: string }>();
   const variables = settingsIn(env);
   // If endpoints are given, the current profile is not used, so that its credentials are not sent to another
   // cluster.
@@ -85,47 +84,10 @@ export async function resolveConnection(
   const name =
     flags.profile ?? (env['EVENKEEL_PROFILE'] || (hasEndpoints ? null : readProfiles(env).current));
   const profile = name === null ? {} : profileNamed(readProfiles(env), name);
-  const given = { ...flags, endpoints: flags.endpoints?.join() };
-  const connection = connectionFrom(
-    merged(given, flags.profile === undefined ? merged(variables, profile) : profile),
+  return connectionFrom(
+    merged(flags, flags.profile === undefined ? merged(variables, profile) : profile),
     environment,
   );
-  if (flags.endpoints === undefined || flags.endpoints.length === 1) return connection;
-  const chosen = await chooseEndpoints(flags.endpoints, connection, environment);
-  return { ...connection, endpoints: chosen.map(addressOf) };
-}
-
-/**
- * Returns the endpoints of `--endpoints` as they were written. Repeated flags add up as far as they name one cluster.
- * Otherwise the cluster of the last flag counts, with a warning.
- *
- * @param connection has the endpoints of all flags
- */
-export async function chooseEndpoints(
-  flags: readonly string[],
-  connection: ClientSettings,
-  { note }: CliEnvironment,
-): Promise<string[]> {
-  const written = flags.flatMap(endpointsIn);
-  if (flags.length === 1) return written;
-  const { endpointsOfLastCluster, probeEndpoints } = await import('./repeated-endpoints.ts');
-  const lastFlag = endpointsIn(flags.at(-1) ?? '').map(addressOf);
-  const chosen = endpointsOfLastCluster(await probeEndpoints(connection, lastFlag));
-  const ignored = written.filter((endpoint) => !chosen.includes(addressOf(endpoint)));
-  if (ignored.length > 0)
-    note(
-      `warning: the last --endpoints counts. Ignoring ${ignored.join(', ')}, which did not answer as a node of the ` +
-        'same cluster. To list the nodes of one cluster, write --endpoints a,b,c\n',
-    );
-  return chosen.flatMap((address) => written.find((endpoint) => addressOf(endpoint) === address) ?? []);
-}
-
-function endpointsIn(flag: string): string[] {
-  return parseList(flag).filter((endpoint) => endpoint !== '');
-}
-
-function addressOf(endpoint: string): string {
-  return addressOfEndpoint(endpoint) ?? endpoint;
 }
 
 /**

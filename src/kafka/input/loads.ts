@@ -1,7 +1,7 @@
 import { CsvError, parse } from 'csv-parse/sync';
 import { MAX_LOAD } from '../../../placement/model/index.ts';
 import { quote } from '../../command/names.ts';
-import { withoutCodeBlock } from '../../platform/encoding/code-block.ts';
+import { refuseCodeBlock } from '../../platform/encoding/code-block.ts';
 import { nameOf, type Loads } from '../model.ts';
 import { invalid } from '../words.ts';
 import { Paste } from './paste.ts';
@@ -44,8 +44,8 @@ interface Entry {
  * any order. A partition with an empty rate is left out.
  * @throws EvenkeelError `invalid_argument`, with the line
  */
-export function readLoads(pasted: string, source: string): Loads {
-  const text = withoutCodeBlock(pasted);
+export function readLoads(text: string, source: string): Loads {
+  refuseCodeBlock(text, source);
   const kind = text.trim() === '' ? null : nameToolOutput(new Paste(text, source));
   if (kind !== null)
     throw invalid(`${source} is a listing of ${kind}. --load takes CSV with rows such as orders,0,1500`);
@@ -74,7 +74,6 @@ function parseLines(text: string, source: string, delimiter: string, sampled?: n
     parse(text, {
       delimiter,
       record_delimiter: ['\r\n', '\n', '\r'],
-      bom: true,
       trim: true,
       comment: '#',
       comment_no_infix: true,

@@ -1,6 +1,6 @@
 import { stripVTControlCharacters } from 'node:util';
 import type { z } from 'zod';
-import { parseStrictJson } from '../../platform/encoding/strict-json.ts';
+import { parseJsonFile } from '../../platform/encoding/json-file.ts';
 import { invalid } from '../words.ts';
 
 /** The output of a tool as people paste it: among prompts and log lines, with any line ends and colours. */
@@ -40,7 +40,7 @@ export class Paste {
       // Blank lines in place of the text above keep the line numbers of errors true.
       const above = text.slice(0, match.index).replaceAll(/[^\n]+/g, '');
       found.push({
-        value: parseStrictJson(above + json, source),
+        value: parseJsonFile(above + json, source),
         heading: text.slice(headingFrom, match.index),
       });
       headingFrom = end;

@@ -12,7 +12,8 @@ import {
 } from 'node:fs';
 import { dirname } from 'node:path';
 import { EvenkeelError } from '../../errors.ts';
-import { checkSize, decodeLeniently } from '../encoding/text-file.ts';
+import { decodeText } from '../encoding/decode-text.ts';
+import { checkSize } from '../encoding/text-file.ts';
 
 /** The largest file that is read. A bundle of all public CAs takes far less. */
 const MAX_BYTES = 8 * 1024 * 1024;
@@ -82,7 +83,7 @@ function read(path: string): { text: string; stats: Stats } {
   let file: number | undefined;
   try {
     file = openSync(path, 'r');
-    return { stats: fstatSync(file), text: decodeLeniently(readAll(file, path)) };
+    return { stats: fstatSync(file), text: decodeText(readAll(file, path), path) };
   } catch (error) {
     if (error instanceof EvenkeelError) throw error;
     const { code } = error as NodeJS.ErrnoException;

@@ -1,10 +1,12 @@
+import { EvenkeelError } from '../../errors.ts';
+
 /**
- * Takes a text out of the Markdown code block in which it was copied from a chat or a ticket. Its lines keep their numbers.
- * Any other text is returned as it is.
+ * Refuses a text that was copied with its Markdown fence. A parser's own error would not name that cause.
+ * @throws EvenkeelError `invalid_argument`
  */
-export function withoutCodeBlock(text: string): string {
-  const [opening, before = '', marker = ''] = /^(\s*)(`{3,}|~{3,})[\w \t-]*(?=[\r\n])/.exec(text) ?? [];
-  if (opening === undefined) return text;
-  const rest = text.slice(opening.length).trimEnd();
-  return rest.endsWith(marker) ? before + rest.slice(0, -marker.length) : text;
+export function refuseCodeBlock(text: string, name: string): void {
+  const [, fence] = /^\s*(`{3,}|~{3,})[\w \t-]*[\r\n]/.exec(text) ?? [];
+  if (fence === undefined) return;
+  const message = `${name} is in a Markdown code block: remove the lines with ${fence}`;
+  throw new EvenkeelError('invalid_argument', message);
 }

@@ -1,16 +1,9 @@
 import { EvenkeelError } from '../../errors.ts';
+import { MAX_DEPTH, tooDeep } from './file-limits.ts';
 
 /** The default limit on the items of a list and on the keys of a map. */
 export const MAX_ITEMS = 10_000;
-/** How deeply lists and maps may be nested. */
-const MAX_DEPTH = 64;
 const MAX_PLACE_CHARS = 200;
-
-/**
- * The limits for parsing the JSON of a request. Lengths are checked later, once the request's id is known, so
- * that the error response can name the request.
- */
-export const REQUEST_JSON = { maxDepth: MAX_DEPTH, maxItems: Infinity };
 
 /**
  * Checks the length of every list and map in a value, and their depth. Call it before any check of the items.
@@ -21,8 +14,7 @@ export const REQUEST_JSON = { maxDepth: MAX_DEPTH, maxItems: Infinity };
  */
 export function checkLengths(value: unknown, name: string, path: PropertyKey[] = []): number {
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return 0;
-  if (path.length >= MAX_DEPTH)
-    throw new EvenkeelError('limit_exceeded', `${name}: values are nested more than ${MAX_DEPTH} deep`);
+  if (path.length >= MAX_DEPTH) throw tooDeep(name);
   const keys = Array.isArray(value) ? null : Object.keys(value);
   const { length } = keys ?? (value as unknown[]);
   checkLength(length, MAX_ITEMS, name, path);

@@ -145,7 +145,7 @@ export async function readJsonBody(request: IncomingMessage, clock: Clock, quota
     );
   if (!isUtf8(body))
     throw new EvenkeelError('invalid_argument', 'the body is not UTF-8: send it in that encoding');
-  return body.toString('utf8');
+  return new TextDecoder().decode(body);
 }
 
 /**

@@ -3,7 +3,6 @@ import * as z from 'zod';
 import type { Clock } from '../../platform/clock.ts';
 import type { Authorization } from '../../access/index.ts';
 import { EvenkeelError } from '../../errors.ts';
-import { REQUEST_JSON } from '../../platform/encoding/lengths.ts';
 import { parseStrictJson } from '../../platform/encoding/strict-json.ts';
 import { readJsonBody, sendError, sendReply, sendWrongVerb, verbOf } from './respond.ts';
 import type { Caller } from '../rpc/call.ts';
@@ -118,7 +117,7 @@ function gatherParams(
 }
 
 function parseBody(text: string): Record<string, unknown> {
-  const body = text.trim() === '' ? {} : parseStrictJson(text, 'the body', REQUEST_JSON);
+  const body = text.trim() === '' ? {} : parseStrictJson(text, 'the body');
   if (typeof body !== 'object' || body === null || Array.isArray(body)) {
     throw new EvenkeelError('invalid_argument', 'the body must be a JSON object');
   }

@@ -1,6 +1,5 @@
 import { quote } from '../../command/index.ts';
 import { EvenkeelError } from '../../errors.ts';
-import { REQUEST_JSON } from '../../platform/encoding/lengths.ts';
 import { withoutSecrets } from '../../platform/text/secrets.ts';
 import { parseStrictJson } from '../../platform/encoding/strict-json.ts';
 import { messageOf } from '../../platform/thrown.ts';
@@ -32,7 +31,7 @@ const NO_ID: Id = 'null';
 export function answerJsonRpc(text: string, caller: Caller, client: Client): Promise<Reply | null> {
   let message: unknown;
   try {
-    message = parseStrictJson(text, 'the message', REQUEST_JSON);
+    message = parseStrictJson(text, 'the message');
   } catch (error) {
     const what = messageOf(error);
     return Promise.resolve(new Answering(caller, client, null).fault(NO_ID, PARSE_ERROR, what));

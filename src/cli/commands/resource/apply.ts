@@ -2,7 +2,6 @@ import { resourceKey } from '../../../../placement/model/fields/names.ts';
 import type { ListedResource } from '../../../cluster-file/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { sourceOf } from '../../../platform/encoding/text-file.ts';
-import { MAX_YAML_BYTES } from '../../../platform/encoding/yaml.ts';
 import { MAX_RPC_MESSAGE_BYTES } from '../../../protocol/admin.ts';
 import { clusterCommand } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
@@ -11,6 +10,8 @@ import { dryRunOption, withClusterWait } from '../../framework/wait/wait.ts';
 import { waitIfAsked } from '../../framework/wait/placed.ts';
 import { changeMany } from './changes.ts';
 import { selectorOption, type TargetOptions } from './verb.ts';
+
+const MAX_FILE_BYTES = 8 * 1024 * 1024;
 
 /** The most bytes of the resource list in one request, which leaves room for the other parameters. */
 const MAX_LIST_BYTES = MAX_RPC_MESSAGE_BYTES - 8 * 1024;
@@ -67,7 +68,7 @@ async function readFiles({ readText }: CliEnvironment, paths: readonly string[])
   const { checkListedOnce, parseResourceFile } = await import('../../../cluster-file/index.ts');
   let listed: ListedResource[] = [];
   for (const path of paths)
-    listed = listed.concat(parseResourceFile(await readText(path, MAX_YAML_BYTES), sourceOf(path)));
+    listed = listed.concat(parseResourceFile(await readText(path, MAX_FILE_BYTES), sourceOf(path)));
   checkListedOnce(listed);
   return listed;
 }

@@ -1,12 +1,7 @@
 import { idProblem } from '../../../command/names.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import type { CliCommand } from '../../framework/command.ts';
-import {
-  addSettingOptions,
-  chooseEndpoints,
-  connectionFrom,
-  type SettingFlags,
-} from '../../framework/connection.ts';
+import { addSettingOptions, connectionFrom } from '../../framework/connection.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { outputOption, table, type Column } from '../../framework/output/output.ts';
 import { print } from '../../framework/output/print.ts';
@@ -47,22 +42,15 @@ export function defineProfile(noun: CliCommand, environment: CliEnvironment): vo
     .description('create or replace a profile')
     .example('profile set prod --endpoints n1.example.org:7401 --ca ca.crt --token-file admin.token')
     .addOption(outputOption())
-    .action(
-      async (
-        name: string,
-        { output: _output, endpoints, ...files }: SettingFlags & { output: string },
-        set: CliCommand,
-      ) => {
-        const problem = idProblem('profile', name);
-        if (problem !== null) throw new EvenkeelError('invalid_argument', problem);
-        const given: Profile = { ...(endpoints && { endpoints: endpoints.join() }), ...files };
-        const connection = connectionFrom(given, environment);
-        if (endpoints) given.endpoints = (await chooseEndpoints(endpoints, connection, environment)).join();
-        const { current, profiles } = readProfiles(env);
-        writeProfiles(env, { current, profiles: new Map(profiles).set(name, withAbsolutePaths(given, '.')) });
-        done(set, name, `saved profile ${name}`);
-      },
-    );
+    .action((name: string, { output: _output, ...given }: Profile & { output: string }, set: CliCommand) => {
+      const problem = idProblem('profile', name);
+      if (problem !== null) throw new EvenkeelError('invalid_argument', problem);
+      // Wrong settings are refused here, and not at their first use.
+      connectionFrom(given, environment);
+      const { current, profiles } = readProfiles(env);
+      writeProfiles(env, { current, profiles: new Map(profiles).set(name, withAbsolutePaths(given, '.')) });
+      done(set, name, `saved profile ${name}`);
+    });
   noun
     .command('use <profile>')
     .description('use a profile for every command that is given no endpoints')

@@ -1,40 +1,23 @@
-import type { ScalarTag } from 'yaml';
-import { yamlPackage } from '../../../platform/encoding/yaml.ts';
+import * as yaml from 'js-yaml';
 
 /** Matches text that needs no quotes, because every version of YAML reads it as a string. */
 const PLAIN = /^(?!(?:true|false|null|yes|no|on|off|y|n|e-?\d+)$)[a-z][\w./-]*$/i;
-/** YAML forbids these characters, or version 1.1 takes them for line breaks. */
-const NEEDS_ESCAPE = /[\u007F-\u009F\u2028\u2029\uFEFF\uFFFE\uFFFF]/g;
 
 const ITEMS_PER_PIECE = 1_000;
 
-/** Scalars are written as in JSON, in a form that readers of YAML 1.1 and 1.2 agree on. */
-const SCALARS: ScalarTag = {
-  tag: 'tag:yaml.org,2002:str',
-  default: true,
-  // Among the tags that identify a value, the `yaml` package prefers the first that has a `test`. This one
-  // never matches.
-  test: /(?!)/,
-  identify: (value) => typeof value === 'number' || (typeof value === 'string' && !PLAIN.test(value)),
-  resolve: (text) => text,
-  stringify: ({ value }) =>
-    JSON.stringify(value)
-      .replace(/^(-?\d)e/, '$1.0e')
-      .replace(NEEDS_ESCAPE, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`),
-};
+/** The package quotes every text that a type of the schema would read as its own. */
+const SCHEMA = yaml.CORE_SCHEMA.extend({
+  implicit: [new yaml.Type('!quoted', { kind: 'scalar', resolve: (text: string) => !PLAIN.test(text) })],
+});
 
-/** Returns a JSON value as YAML in block style. */
+/** Returns a JSON value as YAML in block style, in a form that readers of YAML 1.1 and 1.2 agree on. */
 export function toYaml(value: unknown): string {
-  return yamlPackage().stringify(value, {
-    customTags: (tags) => [SCALARS, ...tags],
-    aliasDuplicateObjects: false,
-    lineWidth: 0,
-  });
+  return yaml.dump(value, { schema: SCHEMA, quotingType: '"', noRefs: true, lineWidth: -1 });
 }
 
 /**
- * Yields the same text as `toYaml` for an object, in pieces. The `yaml` package would need gigabytes of
- * memory for a long list as a whole.
+ * Yields the same text as `toYaml` for an object, in pieces, so that a long list is never in memory as one
+ * text.
  */
 export function* yamlInPieces(data: object): Generator<string, void, void> {
   for (const [key, value] of Object.entries(data) as [string, unknown][]) {

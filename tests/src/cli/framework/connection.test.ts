@@ -47,7 +47,7 @@ const PROD = { to: 'prod:1', token: 'saved', tls: { ca: ann.ca } };
 test.each<[string, string, Record<string, string>, object]>([
   ['the profile in use', '', {}, PROD],
   ['no profile for other endpoints', '--endpoints other:1', {}, { to: 'other:1' }],
-  ['every --endpoints', '--endpoints a:1,b:1 --endpoints c:1', {}, { to: 'a:1,b:1,c:1' }],
+  ['a list of endpoints', '--endpoints a:1,b:1,c:1', {}, { to: 'a:1,b:1,c:1' }],
   ['a variable before the profile', '', TOKEN, { ...PROD, token: 'variable' }],
   ['a flag before a variable', '--token-file ~/flag', TOKEN, { ...PROD, token: 'flag' }],
   ['--profile before the variables', '--profile prod', { ...TOKEN, EVENKEEL_ENDPOINTS: 'dev:1' }, PROD],
@@ -74,6 +74,18 @@ test.each([
 ])('%s is refused', async (line, why) => {
   await expect(dialer(line)).rejects.toThrow(why);
 });
+
+test.each(['resource delete orders --yes', 'profile set twice'])(
+  '%s refuses a repeated --endpoints',
+  async (line) => {
+    const words = wordsOf(`${line} --endpoints 127.0.0.1:1 --endpoints 127.0.0.1:2`);
+    const { code, note } = await runCli(words, { env: { HOME: home.path } });
+    expect(code).toBe(2);
+    expect(note).toContain(
+      '--endpoints is given twice. Give it once, with the nodes of one cluster: --endpoints a,b,c',
+    );
+  },
+);
 
 test('a running command follows a renewed certificate once both of its files have arrived', async () => {
   const [directory, renewed] = [join(home.path, 'b1'), await authority.issue('admin/ann')];

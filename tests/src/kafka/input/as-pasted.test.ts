@@ -19,9 +19,8 @@ it('a leader that is not a replica is refused with its line, but stops no run', 
   expect(readLiveDescribe(text, 'f')).toHaveLength(1);
 });
 
-it.each(['```csv\nt,0,5\nt,12,6\n```\n', 't,0E+00,5E+00\nt,1.2E+01,6', 't;0,00E+00;5\nt;1,20E+01;6'])(
-  'reads the rates %j',
-  (text) => expect(Object.fromEntries(readLoads(text, 'f'))).toEqual({ 't-0': 5, 't-12': 6 }),
+it.each(['t,0E+00,5E+00\nt,1.2E+01,6', 't;0,00E+00;5\nt;1,20E+01;6'])('reads the rates %j', (text) =>
+  expect(Object.fromEntries(readLoads(text, 'f'))).toEqual({ 't-0': 5, 't-12': 6 }),
 );
 
 it.each([

@@ -1,13 +1,15 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EvenkeelError } from '../../../../src/errors.ts';
+import { parseJsonFile } from '../../../../src/platform/encoding/json-file.ts';
 import { parseStrictJson } from '../../../../src/platform/encoding/strict-json.ts';
 
-test('parseStrictJson reads what JSON.stringify writes, with or without a byte order mark', () => {
+test('parseStrictJson reads what JSON.stringify writes', () => {
   fc.assert(
-    fc.property(fc.json({ noUnicodeString: false }), fc.boolean(), (json, marked) => {
+    fc.property(fc.json({ noUnicodeString: false }), (json) => {
       fc.pre(!json.includes('__proto__'));
-      expect(parseStrictJson(`${marked ? '\uFEFF' : ''}${json}`, 'it')).toEqual(JSON.parse(json));
+      expect(parseStrictJson(json, 'it')).toEqual(JSON.parse(json));
+      expect(parseJsonFile(json, 'it')).toEqual(JSON.parse(json));
     }),
   );
 });
@@ -20,16 +22,31 @@ test.each([
   ['{"a": ', 'the file is not JSON: line 1, column 7: it ends too early'],
   ['{\n  "a": 1,\n}', 'line 3, column 1: remove the comma before "}"'],
   ['{"a": ["],", true,\n ]}', 'line 2, column 2: remove the comma before "]"'],
-  ['{"a": 1\n "b": 2}', "line 2, column 2: expected ',' or '}'"],
+  ['{"a": 1\n "b": 2}', "line 2, column 2: expected ',' or a closing bracket"],
   ['{"a": [],\n"b": True}', 'line 2, column 6: expected a value'],
   ['{"a": -1.5e3,\n"b": }', 'line 2, column 6: expected a value'],
   ['{\n// no\n}', 'line 2, column 1: JSON has no comments'],
   ['{"a": “b”}', 'line 1, column 7: write text in straight double quotes'],
-  ['{"a": "C:\\x"}', 'line 1, column 11: bad escaped character'],
-  ['{}\n{}', 'line 2, column 1: unexpected non-whitespace'],
+  ['{"a": "C:\\x"}', 'line 1, column 7: bad escaped character in this text'],
+  ['{}\n{}', 'line 2, column 1: unexpected text after the value'],
 ])('parseStrictJson refuses %s', (text, message) => {
   expect(() => parseStrictJson(text, 'the file')).toThrow(EvenkeelError);
   expect(() => parseStrictJson(text, 'the file')).toThrow(message);
+});
+
+test('a damaged text is either JSON or gets an error with a code', () => {
+  const signs = fc.constantFrom(...'{}[]",:\\/-+.0 1eEu\t\n\v\u2028\uFEFF'.split(''), '');
+  fc.assert(
+    fc.property(fc.json({ maxDepth: 2 }), fc.nat(), signs, (json, place, sign) => {
+      const at = place % json.length;
+      try {
+        parseStrictJson(json.slice(0, at) + sign + json.slice(at + 1), 'it');
+      } catch (error) {
+        expect(error).toBeInstanceOf(EvenkeelError);
+      }
+    }),
+    { numRuns: 3_000 },
+  );
 });
 
 test('parseStrictJson accepts the same key in different objects and as a value', () => {

@@ -1,9 +1,9 @@
 import { getProperties } from 'properties-file';
-import { decodeLeniently, readBinaryFile } from '../../../../platform/encoding/text-file.ts';
+import { decodeText, markedEncoding } from '../../../../platform/encoding/decode-text.ts';
+import { readBinaryFile } from '../../../../platform/encoding/text-file.ts';
 import { invalid } from '../../../words.ts';
 
 const MAX_BYTES = 1_000_000;
-const BYTE_ORDER_MARK = /^(?:efbbbf|fffe|feff)/;
 
 /** The settings in the file of `--command-config`. Its errors name a setting, and never show a secret. */
 export class Properties {
@@ -24,9 +24,7 @@ export class Properties {
   static async read(path: string): Promise<Properties> {
     const bytes = await readBinaryFile(path, MAX_BYTES);
     // Kafka reads the file as ISO 8859-1, and a password must come out the same here.
-    const text = BYTE_ORDER_MARK.test(bytes.toString('hex', 0, 3))
-      ? decodeLeniently(bytes)
-      : bytes.toString('latin1');
+    const text = markedEncoding(bytes) === null ? bytes.toString('latin1') : decodeText(bytes, path);
     if (text.includes('\0'))
       throw invalid(
         `${path} is not a properties file. A key store belongs into its setting ssl.keystore.location`,

@@ -1,6 +1,7 @@
 import { createSecureContext, type ConnectionOptions, type SecureContextOptions } from 'node:tls';
 import { EvenkeelError } from '../../../../errors.ts';
-import { decodeLeniently, readBinaryFile } from '../../../../platform/encoding/text-file.ts';
+import { decodeText, markedEncoding } from '../../../../platform/encoding/decode-text.ts';
+import { readBinaryFile } from '../../../../platform/encoding/text-file.ts';
 import type { Store } from './key-stores.ts';
 import type { Properties } from './properties.ts';
 
@@ -84,8 +85,8 @@ async function readStore(properties: Properties, kind: 'keystore' | 'truststore'
       `${key}: ${error.message}${/^[a-z]:[^/\\]/i.test(path) ? BACKSLASHES : ''}`,
     );
   });
-  const text = decodeLeniently(bytes);
-  if (text.includes('-----BEGIN ')) return readPem(text);
+  if (bytes.includes('-----BEGIN ') || markedEncoding(bytes) !== null)
+    return readPem(decodeText(bytes, path));
   const password = properties.get(`ssl.${kind}.password`);
   const keyPassword = kind === 'keystore' ? (properties.get('ssl.key.password') ?? password ?? '') : null;
   const { readKeyStore, StoreProblem } = await import('./key-stores.ts');

@@ -70,7 +70,7 @@ describe('toYaml', () => {
   });
 
   it('escapes the line breaks of YAML 1.1, and gives an exponent the dot that it needs', () => {
-    expect(toYaml(['a\u0085\u2028b', 1e-7])).toBe('- "a\\u0085\\u2028b"\n- 1.0e-7\n');
+    expect(toYaml(['a\u0085\u2028b', 1e-7])).toBe('- "a\\N\\Lb"\n- 1.e-7\n');
   });
 
   it('pieces add up to the same text', () => {
