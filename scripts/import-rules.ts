@@ -69,7 +69,10 @@ const WITHOUT_FACE = [
 /** `placement/index.ts` is the package's public API, so its folders have faces of their own for the rest of us. So has the client's kit. */
 const FACE = /^(raft|sim|src\/[^/]+|src\/client\/kit|placement(\/[^/]+)?)\/index\.ts$/;
 
-/** Small files that may be imported past their room's face, so that a short command does not load the whole room. */
+/**
+ * Files that may be imported past their room's face, so that a short command does not load the whole room, and a client
+ * does not load zod.
+ */
 const LIGHT = [
   'src/client/admin/admin-client.ts',
   'src/client/admin/admin-watch.ts',
@@ -77,7 +80,9 @@ const LIGHT = [
   'src/client/connecting/profiles.ts',
   'src/client/connecting/settings.ts',
   'src/protocol/admin.ts',
+  'src/protocol/fields.ts',
   'src/protocol/link-text.ts',
+  'src/protocol/requests.ts',
   'src/command/names.ts',
 ];
 

@@ -1,9 +1,9 @@
-import type { ResourceKind } from '../../placement/model/index.ts';
+import { NAME_SEGMENT, type ResourceKind } from '../../placement/model/fields/names.ts';
 import { printable, quote, UNPRINTABLE } from '../platform/text/printable.ts';
 
 export { printable, quote };
 
-const SEGMENT = /^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/;
+const SEGMENT = new RegExp(`^${NAME_SEGMENT}$`);
 const MAX_SEGMENTS = 3;
 const SEGMENT_RULE =
   'must begin with a letter or digit and have at most 128 letters, digits, ".", "_" and "-"';

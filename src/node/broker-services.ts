@@ -1,21 +1,5 @@
-import type { BrokerRegistration, DiskHealth, Lifecycle } from '../../placement/model/index.ts';
-import type {
-  CopyReportMessage,
-  DiscardMessage,
-  HistoryPosition,
-  Inventory,
-  KeptMessage,
-  LinksMessage,
-  LoadReportMessage,
-  ShardResult,
-  KeyLoadsMessage,
-  StoreCheckMessage,
-  UnsavedMessage,
-  UnservedMessage,
-  AlarmsMessage,
-  CertificateMessage,
-  RequestCountsMessage,
-} from '../protocol/index.ts';
+import type { Lifecycle } from '../../placement/model/index.ts';
+import type { HistoryPosition, RequestFields, ShardResult } from '../protocol/index.ts';
 
 /**
  * Identifies a broker's session, as the Raft leader numbers it. Of two sessions, the newer has the higher
@@ -34,39 +18,9 @@ export interface SessionRef {
 }
 
 /** The ends of a shard's logs, reported by its leader. Offsets count records. */
-export interface OffsetReport {
-  readonly shard: string;
-  readonly generation: number;
-  readonly leaderOffset: number;
-  /** The end of each follower's log, keyed by broker. */
-  readonly followers: Readonly<Record<string, number>>;
-}
+export type OffsetReport = Pick<ShardReportParams, 'shard' | 'generation' | 'leaderOffset' | 'followers'>;
 
-export interface RegisterParams {
-  readonly broker: BrokerRegistration;
-  /** The incarnation to resume, or `null` for a new registration. */
-  readonly incarnation: number | null;
-  /** The lineage of the cluster that the broker last registered with. */
-  readonly lineage?: number;
-  /** The newest position that the broker has seen in that lineage. */
-  readonly seen?: HistoryPosition;
-  /** Whether the broker's store has records. It is absent if the broker does not say. */
-  readonly hasRecords?: boolean;
-  /** The lineage of the restored cluster to which the broker has just sent its whole inventory. */
-  readonly inventoryFor?: number;
-  /** The highest epoch that this process has seen. */
-  readonly highestEpoch?: number;
-  /** The broker understands `exclusive: false`. */
-  readonly nonExclusive?: true;
-  /** The worker understands `leaseFromRevision`, so it may resume a registration that was declared down. */
-  readonly revivable?: true;
-  /** The worker reports when a shard works while its own row has `untried`. */
-  readonly trials?: true;
-  /** No heartbeat of the broker has been answered for a whole lease, and no rows of its watch have arrived. */
-  readonly leaseless?: true;
-  /** The token of this process. `predecessor` is that of a dead process whose lock this one has taken. */
-  readonly process?: string;
-  readonly predecessor?: string;
+export interface RegisterParams extends Omit<RequestFields<'register'>, 'clusterId'> {
   /**
    * Set if the broker's credentials are limited to some resources, so that its refusal says nothing about the
    * whole cluster.
@@ -75,17 +29,10 @@ export interface RegisterParams {
 }
 
 /** The copies of a broker's process that has been replaced by another. */
-export interface ReplacedParams {
-  readonly broker: string;
-  readonly storeId: string;
-  readonly copies: readonly DiscardMessage[];
-}
+export type ReplacedParams = RequestFields<'replaced'>;
 
 /** One part of an inventory, and the store that it describes. */
-export interface InventoryParams extends Inventory {
-  readonly broker: string;
-  readonly storeId: string;
-  readonly lineage: number | null;
+export interface InventoryParams extends RequestFields<'inventory'> {
   /** The newest position that the broker has seen in that lineage. */
   readonly seen?: HistoryPosition;
 }
@@ -95,7 +42,7 @@ export interface RefusedBroker {
   readonly broker: string;
   /** The reason, worded to complete a sentence that begins with the broker's id. */
   readonly why: string;
-  /** `data.reason` of the refusal. A leader of release 0.2.0 does not tell it. */
+  /** `data.reason` of the refusal. */
   readonly reason?: string;
 }
 
@@ -120,25 +67,7 @@ export interface SessionParams {
   readonly session: SessionRef;
 }
 
-export interface HeartbeatParams extends SessionParams {
-  readonly unserved?: readonly UnservedMessage[];
-  readonly moreUnserved?: true;
-  readonly freeBytes?: number;
-  readonly diskSpace?: 'low' | 'full';
-  /** Set while the broker is checking the records that it found at its start. */
-  readonly checking?: true;
-  readonly certificate?: CertificateMessage;
-  /** As in `RegisterParams`. */
-  readonly leaseless?: true;
-  readonly links?: LinksMessage;
-  /** How long the broker's process was paused, if that has cost it its lease, ms. */
-  readonly stalledMs?: number;
-  readonly requests?: RequestCountsMessage;
-  readonly keyLoads?: readonly KeyLoadsMessage[];
-  readonly storeCheck?: StoreCheckMessage;
-  readonly alarms?: AlarmsMessage;
-  readonly unsaved?: UnsavedMessage;
-}
+export interface HeartbeatParams extends SessionParams, RequestFields<'heartbeat'> {}
 
 /** What a broker's last heartbeat has said about its storage and its certificate. */
 export type BrokerVitals = Pick<
@@ -178,39 +107,19 @@ export interface HeartbeatAnswer {
   readonly discardUnsaved?: readonly string[];
 }
 
-export interface ShardReportParams extends OffsetReport {
-  /** The new in-sync set, or `null` if it is unchanged. */
-  readonly inSync: readonly string[] | null;
-  readonly drained: boolean;
-  readonly release?: true;
-  readonly failing?: boolean;
-}
+export type ShardReportParams = ReportParams['shards'][number];
 
-export interface ReportParams extends SessionParams {
-  readonly disk?: DiskHealth;
-  readonly shards: readonly ShardReportParams[];
-  readonly copies?: readonly CopyReportMessage[];
-  readonly loads?: readonly LoadReportMessage[];
-  readonly discards?: readonly DiscardMessage[];
-  readonly kept?: KeptMessage;
-  readonly prepared?: ConfirmParams['shards'];
-}
+export interface ReportParams extends SessionParams, RequestFields<'report'> {}
 
-export interface ConfirmParams extends SessionParams {
-  readonly shards: readonly { readonly shard: string; readonly generation: number }[];
-}
+export interface ConfirmParams extends SessionParams, RequestFields<'confirm'> {}
 
 export interface ShardResults {
   readonly results: readonly { readonly shard: string; readonly result: ShardResult }[];
 }
 
-export interface LeaveParams extends SessionParams {
-  readonly drain: boolean;
-  readonly leaseEnded?: boolean;
-}
+export interface LeaveParams extends SessionParams, RequestFields<'leave'> {}
 
-export interface ShutdownParams extends SessionParams {
-  readonly step: 'stopping' | 'stopped';
+export interface ShutdownParams extends SessionParams, Pick<RequestFields<'shutdown'>, 'step'> {
   /** How much time the broker has left for its hand-over, ms. */
   readonly timeoutMs?: number | undefined;
 }

@@ -2,8 +2,8 @@ export { shardOfKey } from './jump-hash.ts';
 export * from './messages.ts';
 export * from './admin.ts';
 export { shareAddress } from './shared-address.ts';
-export * from './request-counts.ts';
-export * from './keys.ts';
-export * from './links.ts';
+// Only the types, so that a client does not load zod.
+export type * from './heartbeat.ts';
+export type * from './requests.ts';
 export { deadlineFor, DEFAULT_FAILOVER_MS } from './failover.ts';
 export { linkLines, shardLinkLines } from './link-text.ts';

@@ -1,8 +1,8 @@
 import type { Assignment, Broker, BrokerRegistration, Lifecycle } from '../../placement/model/index.ts';
-import type { ReportedCause } from '../../placement/model/shard/condition.ts';
 import type { ErrorCode } from '../errors.ts';
 import { decodeFrame, encodeFrame } from '../platform/encoding/msgpack.ts';
 import { parseStrictJson } from '../platform/encoding/strict-json.ts';
+import type { KeptMessage } from './requests.ts';
 
 /** The path of the protocol on every node, and its two encodings (docs/spec/protocol.md). */
 export const BROKER_PATH = '/broker';
@@ -76,14 +76,8 @@ export type WatchedChange =
   | { readonly kind: 'resource'; readonly resource: WatchedResource }
   | { readonly kind: 'resourceRemoved'; readonly key: string };
 
-/** A point in the history of a cluster. */
-export interface HistoryPosition {
-  readonly revision: number;
-  /**
-   * An opaque text that tells this revision from one with the same number in a restored or another cluster.
-   */
-  readonly stamp?: string;
-}
+/** The form of a stamp. Clients treat it as opaque. */
+export const STAMP_PATTERN = /^[0-9a-z]{1,11}(-[0-9a-z]{1,11}){2}$/;
 
 /** A run: shards of one resource that one leader serves. A snapshot sends it in place of their rows. */
 export interface WatchedRun {
@@ -133,101 +127,8 @@ export type BrokerPush =
 /** The fields of `register`, as a broker sends them. Fields with a default may be omitted. */
 export type Registration = Pick<BrokerRegistration, 'id' | 'addresses'> & Partial<BrokerRegistration>;
 
-/** One shard in a `report`. */
-export interface ShardReportMessage {
-  readonly shard: string;
-  readonly generation: number;
-  readonly inSync?: readonly string[];
-  readonly leaderOffset: number;
-  readonly followers: Readonly<Record<string, number>>;
-  readonly drained?: true;
-  /** Set if the leader cannot serve this ephemeral shard, and asks that it be moved. */
-  readonly release?: true;
-  /** Whether the handler of this ephemeral shard keeps failing, or works. Such a report changes nothing else. */
-  readonly failing?: boolean;
-}
-
-/** A broker's report on its own copy of a shard that no in-sync copy serves. */
-export interface CopyReportMessage {
-  readonly shard: string;
-  readonly generation: number;
-  /** The offset after the copy's last record. */
-  readonly end: number;
-  /** The epoch of the copy's last record. A restored cluster compares copies by it. */
-  readonly lastEpoch?: number;
-  /** Set if the copy is empty, but the broker has set an earlier one aside. */
-  readonly setAside?: true;
-}
-
-/** A copy that a broker is about to cut or drop, in a `report`. The answer says whether the broker must keep it aside. */
-export interface DiscardMessage {
-  readonly shard: string;
-  readonly resourceRevision: number;
-  /** The epoch of the copy's last record. `end` is the offset after that record. */
-  readonly lastEpoch: number;
-  readonly end: number;
-  /**
-   * Set if the leader's log lacks some of the copy's records. If absent, the broker is to drop the copy, and
-   * has not compared the logs.
-   */
-  readonly cut?: true;
-  /**
-   * Set if the broker has lately appended to the copy without a lease, and so perhaps after its resource was
-   * deleted.
-   */
-  readonly unleased?: true;
-}
-
 /** The most ids in `KeptMessage.shards`. */
 export const MAX_KEPT_SHARDS = 16;
-
-/** The copies that a broker keeps aside, in a `report`. Health lists them until the broker reports none. */
-export interface KeptMessage {
-  readonly copies: number;
-  readonly records: number;
-  /** The ids of the first few of those shards. */
-  readonly shards: readonly string[];
-  /** Set if the broker's storage does not say whether it still has those copies. */
-  readonly unlisted?: boolean;
-}
-
-/** The traffic and size of a shard, in a `report` of its leader. */
-export interface LoadReportMessage {
-  readonly shard: string;
-  /** The mean rate since the last report, in one unit for the whole cluster: 0 to 10^12. */
-  readonly load?: number;
-  /** The size of the leader's copy: a whole number from 0 to 10^15. */
-  readonly sizeBytes?: number;
-}
-
-/**
- * What a broker knows about one creation of a resource. The counts are lower bounds, from the shards that the
- * broker has.
- */
-export interface InventoryResource {
-  /** The key in the ids of its shards, such as `stream:orders`. */
-  readonly id: string;
-  /** The resource's present key. It is absent if that equals the id, or the broker does not know it. */
-  readonly name?: string;
-  readonly resourceRevision: number;
-  readonly shards: number;
-  readonly replicationFactor: number;
-  readonly minInSync?: number;
-  readonly exclusive?: false;
-}
-
-/** What a broker has from before a restore of its cluster. */
-export interface Inventory {
-  /** The brokers that this broker knew, except those that had left and had no copy in sync. */
-  readonly brokers: readonly string[];
-  readonly resources: readonly InventoryResource[];
-  /** The broker's copies. `lastEpoch` is 0 for an empty copy. */
-  readonly copies: readonly {
-    readonly shard: string;
-    readonly resourceRevision: number;
-    readonly lastEpoch: number;
-  }[];
-}
 
 /** The result for one shard of a `report` or `confirm`. */
 export type ShardResult = 'accepted' | 'stale' | 'not_leader' | 'unknown_shard';
@@ -279,8 +180,6 @@ export interface BrokerAnswers {
     readonly cutOff?: readonly string[];
     /** For a worker that counts requests: whether the rollout of its release is halted. */
     readonly halted?: boolean;
-    /** @deprecated Only nodes of 0.7.0 send it, and workers ignore it. */
-    readonly comparesLoadTimes?: boolean;
     /** Whether the cluster has found that this worker, or its release, cannot load keys. */
     readonly cannotLoad?: boolean;
     /** Whether the rollout of the worker's release is halted because it cannot save keys. */
@@ -359,19 +258,9 @@ export const MAX_UNSERVED_SHARDS = 1_000;
 export const MAX_UNSERVED_GROUPS = 32;
 export const MAX_ERROR_CHARS = 200;
 
-/** What a heartbeat says about the certificate on a broker's own port. */
-export interface CertificateMessage {
-  /** The end of the certificate, or of an issuer if that comes first, ms since 1970. */
-  readonly expiresAtMs: number;
-  /** Present if an operator has to act, as in the last tenth of the certificate's life. `cluster health` shows it. */
-  readonly problem?: string;
-}
-
-/** Shards that a broker leads and does not serve, for one reason. Every heartbeat repeats them. */
-export interface UnservedMessage {
-  readonly cause: ReportedCause;
-  /** The first line of the error that the shards' handler has thrown. */
-  readonly error?: string;
-  /** How long each shard has been unserved, ms, keyed by the shard's id. */
-  readonly shards: Readonly<Record<string, number>>;
-}
+/** The most workers in `failedHops` of one heartbeat. */
+export const MAX_FAILED_HOPS = 32;
+/** The most brokers in each list of `LinksMessage`. */
+export const MAX_LINKS = 100;
+/** A link that has failed for this long is logged and shown, ms. A broker that has died is known as such by then. */
+export const LINK_REPORTED_AFTER_MS = 5_000;

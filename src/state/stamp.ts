@@ -2,9 +2,6 @@ import type { StateView } from './types.ts';
 
 type Stamped = Pick<StateView, 'revision' | 'origin' | 'history'>;
 
-/** The form of a stamp. Clients treat it as opaque. */
-export const STAMP_PATTERN = /^[0-9a-z]{1,11}(-[0-9a-z]{1,11}){2}$/;
-
 const UNKNOWN = '0';
 
 /**

@@ -3,6 +3,9 @@ export const KINDS = ['stream', 'cache'] as const;
 /** The kind of a resource. It is part of the key: `cache:kv`. */
 export type ResourceKind = (typeof KINDS)[number];
 
+/** The pattern of an id, and of each segment of a resource's name. */
+export const NAME_SEGMENT = '[A-Za-z0-9][A-Za-z0-9._-]{0,127}';
+
 /** The key of a resource, such as `stream:orders`. */
 export function resourceKey(resource: { kind: ResourceKind; name: string }): string {
   return `${resource.kind}:${resource.name}`;

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { EARLIER, LATEST } from '../../../src/state/tables/history.ts';
-import { ClusterState, discontinuity, positionAt, STAMP_PATTERN } from '../../../src/state/index.ts';
+import { STAMP_PATTERN } from '../../../src/protocol/index.ts';
+import { ClusterState, discontinuity, positionAt } from '../../../src/state/index.ts';
 
 /** A cluster with one event in each revision, at these wall times. Negative: an election. */
 function cluster(times: readonly number[], lineage = 7) {

@@ -6,12 +6,12 @@ import type { ControlNode, OpenWatch } from '../../../node/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import {
   positionAt,
-  STAMP_PATTERN,
   type AssignmentRow,
   type Change,
   type ChangeSet,
   type StateView,
 } from '../../../state/index.ts';
+import { STAMP_PATTERN } from '../../../protocol/index.ts';
 import { Replay } from '../../../watch/index.ts';
 import { checkWatchStart } from '../../watch-start.ts';
 import { counterSchema } from '../schemas/common.ts';

@@ -1,5 +1,7 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
+import * as z from 'zod';
 import { MAX_REPORT_SHARDS } from '../../../../src/command/index.ts';
+import { REQUESTS } from '../../../../src/protocol/requests.ts';
 import { ProtocolFault, readEnvelope, readRequest } from '../../../../src/wire/broker/requests.ts';
 import { registration } from '../../../support/rows.ts';
 
@@ -105,3 +107,50 @@ it('the length of every list and map is checked before its items', () => {
   ] as const)
     expect(() => readRequest(type, fields)).toThrow(`the request: ${place} has 10001 items, at most 10000`);
 });
+
+it('a heartbeat loses the fields that are null, false, empty or unknown', () => {
+  const counts = { ended: 1, failed: 0, receivedHops: 0 };
+  const sent = {
+    incarnation: 1,
+    unserved: null,
+    checking: false,
+    links: { failing: [], reached: null },
+    requests: { ...counts, neverReached: false, failedHops: [] },
+    keyLoads: [{ resource: 'stream:r', loaded: { agoMs: 1, tookMs: 2, meanMs: 3 }, counts: {} }],
+  };
+  expect(readRequest('heartbeat', sent)).toStrictEqual({
+    type: 'heartbeat',
+    incarnation: 1,
+    links: {},
+    requests: counts,
+    keyLoads: [{ resource: 'stream:r', loaded: { agoMs: 1, tookMs: 2 } }],
+  });
+});
+
+it.each([
+  ['stream:a/0', true],
+  ['cache:a/b/c@12/999', true],
+  ['stream:a/b/c/d/0', false],
+  ['stream:a/01', false],
+  ['stream:a', false],
+  ['a/0', false],
+])('%s counts as the id of a shard: %s', (id, isValid) => {
+  const fields = { incarnation: 1, unsaved: { saving: [id], stuck: [], stuckKeys: 0 } };
+  expect(REQUESTS.heartbeat.safeParse(fields).success).toBe(isValid);
+});
+
+it('the check of a request stops at its first wrong row', () => {
+  const read = vi.fn<() => string>(() => 's/0');
+  const shards = [{}, Object.defineProperty({}, 'shard', { get: read })];
+  expect(() => readRequest('confirm', { incarnation: 1, shards })).toThrow(
+    'shards[0].shard must be a string',
+  );
+  expect(read).not.toHaveBeenCalled();
+});
+
+it.each(Object.entries(REQUESTS))(
+  'zod can compile the schema of %s, which keeps it cheap',
+  (_type, schema) => {
+    expect(() => z.compile(schema, { strict: true })).not.toThrow();
+  },
+);
