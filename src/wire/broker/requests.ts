@@ -15,9 +15,9 @@ type Fields = Readonly<Record<string, unknown>>;
 const MAX_PATH_CHARS = 200;
 /**
  * Stops zod at the first problem, as its `validate` does. It would otherwise list every problem of every row, which
- * takes seconds for a megabyte of `{}`.
+ * takes seconds for a megabyte of `{}`. zod sets `async` in a copy of these options, and V8 is slow to add a key to a copy.
  */
-const FIRST_PROBLEM: z.core.ParseContextInternal<z.core.$ZodIssue> = { abortEarly: true };
+const FIRST_PROBLEM: z.core.ParseContextInternal<z.core.$ZodIssue> = { abortEarly: true, async: false };
 
 /** Each schema is compiled at its first use. */
 const compiled: Partial<Record<BrokerRequestType, z.ZodType<object>>> = {};
@@ -48,7 +48,7 @@ export function readRequest(type: string, fields: Fields): BrokerRequest {
       `the request type ${JSON.stringify(type.slice(0, 80))} is not known to this node`,
     );
   const result = (compiled[type] ??= z.compile(REQUESTS[type])).safeParse(fields, FIRST_PROBLEM);
-  if (result.success) return { type, ...result.data } as BrokerRequest;
+  if (result.success) return Object.assign(result.data, { type }) as BrokerRequest;
   const { path, message } = result.error.issues[0]!;
   const field = z.core.toDotPath(path).slice(0, MAX_PATH_CHARS);
   throw new EvenkeelError('invalid_argument', message.startsWith('must ') ? `${field} ${message}` : message);
