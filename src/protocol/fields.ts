@@ -4,7 +4,7 @@ import * as z from 'zod';
 import { NAME_SEGMENT } from '../../placement/model/fields/names.ts';
 import { printable } from '../platform/text/printable.ts';
 import { withoutSecrets } from '../platform/text/secrets.ts';
-import { MAX_ERROR_CHARS } from './messages.ts';
+import { MAX_ERROR_CHARS } from './limits.ts';
 
 const SHARD_ID = new RegExp(
   `^(?:stream|cache):${NAME_SEGMENT}(?:/${NAME_SEGMENT}){0,2}(?:@\\d{1,9})?/(?:0|[1-9]\\d{0,8})$`,

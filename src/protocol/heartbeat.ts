@@ -24,7 +24,7 @@ import {
   MAX_LINKS,
   MAX_UNSERVED_GROUPS,
   MAX_UNSERVED_SHARDS,
-} from './messages.ts';
+} from './limits.ts';
 
 /** The latest time that a `Date` can represent, in ms since 1970. */
 const LAST_DATE_MS = 8.64e15;

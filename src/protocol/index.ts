@@ -1,5 +1,6 @@
 export { shardOfKey } from './jump-hash.ts';
 export * from './messages.ts';
+export * from './limits.ts';
 export * from './admin.ts';
 export { shareAddress } from './shared-address.ts';
 // Only the types, so that a client does not load zod.

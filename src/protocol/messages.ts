@@ -16,8 +16,6 @@ export const MAX_BROKER_PUSH_BYTES = 16 * 1024 * 1024;
 
 /** In `filter.resources` of a watch, this stands for every resource. */
 export const ALL_RESOURCES = '*';
-/** The most keys in `filter.resources`. */
-export const MAX_WATCHED_RESOURCES = 1_000;
 /** The name under which a worker registers its address. */
 export const SERVICE_ADDRESS = 'service';
 
@@ -76,9 +74,6 @@ export type WatchedChange =
   | { readonly kind: 'resource'; readonly resource: WatchedResource }
   | { readonly kind: 'resourceRemoved'; readonly key: string };
 
-/** The form of a stamp. Clients treat it as opaque. */
-export const STAMP_PATTERN = /^[0-9a-z]{1,11}(-[0-9a-z]{1,11}){2}$/;
-
 /** A run: shards of one resource that one leader serves. A snapshot sends it in place of their rows. */
 export interface WatchedRun {
   /** The resource's present key. */
@@ -126,9 +121,6 @@ export type BrokerPush =
 
 /** The fields of `register`, as a broker sends them. Fields with a default may be omitted. */
 export type Registration = Pick<BrokerRegistration, 'id' | 'addresses'> & Partial<BrokerRegistration>;
-
-/** The most ids in `KeptMessage.shards`. */
-export const MAX_KEPT_SHARDS = 16;
 
 /** The result for one shard of a `report` or `confirm`. */
 export type ShardResult = 'accepted' | 'stale' | 'not_leader' | 'unknown_shard';
@@ -253,14 +245,5 @@ export function brokerCodec(subprotocol: string): BrokerCodec {
   return subprotocol === MSGPACK_SUBPROTOCOL ? msgpackCodec : jsonCodec;
 }
 
-/** The most shards, and the most groups of them, that one heartbeat names. */
-export const MAX_UNSERVED_SHARDS = 1_000;
-export const MAX_UNSERVED_GROUPS = 32;
-export const MAX_ERROR_CHARS = 200;
-
-/** The most workers in `failedHops` of one heartbeat. */
-export const MAX_FAILED_HOPS = 32;
-/** The most brokers in each list of `LinksMessage`. */
-export const MAX_LINKS = 100;
 /** A link that has failed for this long is logged and shown, ms. A broker that has died is known as such by then. */
 export const LINK_REPORTED_AFTER_MS = 5_000;

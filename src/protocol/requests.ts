@@ -29,7 +29,7 @@ import {
   withDefault,
 } from './fields.ts';
 import { heartbeat } from './heartbeat.ts';
-import { MAX_KEPT_SHARDS, MAX_WATCHED_RESOURCES, STAMP_PATTERN } from './messages.ts';
+import { MAX_KEPT_SHARDS, MAX_WATCHED_RESOURCES, STAMP_PATTERN } from './limits.ts';
 
 const brokerIds = texts(isString, 'broker ids');
 const shardGeneration = { shard: string, generation: integer };
