@@ -275,7 +275,7 @@ export class BrokerSession {
    * may have no lease until it is answered. Neither is one that reports trouble.
    */
   #heartbeat({ type: _type, ...fields }: Request<'heartbeat'>): Promise<HeartbeatAnswer> {
-    const params = { ...fields, ...this.#requireSession(fields.incarnation) };
+    const params = Object.assign(fields, this.#requireSession(fields.incarnation));
     const isFirst = !this.#hasBeaten;
     this.#hasBeaten = true;
     // An earlier heartbeat that still waits for its batch would arrive after this one, and undo its news.
