@@ -21,7 +21,7 @@ const { openDataDirectory } = await built<typeof Log>('src/log/index.js');
 const { createLogger } = await built<typeof LoggerModule>('src/platform/logging/logger.js');
 const { createWebSocketNet } = await built<typeof NetModule>('src/platform/net/websocket-net.js');
 const { createSystemRandom } = await built<typeof RandomModule>('src/platform/random.js');
-const { PeerTransport } = await built<typeof Wire>('src/wire/index.js');
+const { PeerTransport, statingVersions } = await built<typeof Wire>('src/wire/index.js');
 
 const DEADLINE_MS = 10_000;
 const MAX_FRAME_BYTES = 4 * 1024 * 1024;
@@ -42,7 +42,7 @@ const transport = new PeerTransport({
   self: {
     ...data.identity,
     directoryId: memberId,
-    bootId: String(random.nextUint32()),
+    bootId: statingVersions(String(random.nextUint32())),
     bootCount: data.bootCount,
   },
   listen: addresses.get(memberId) ?? '',

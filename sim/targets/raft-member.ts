@@ -12,7 +12,7 @@ import {
 import { EvenkeelError, type ErrorCode } from '../../src/errors.ts';
 import { openDataDirectory } from '../../src/log/index.ts';
 import { SILENT_LOGGER } from '../../src/platform/logging/logger.ts';
-import { PeerTransport } from '../../src/wire/index.ts';
+import { PeerTransport, statingVersions } from '../../src/wire/index.ts';
 import {
   decodeResult,
   encodeCommand,
@@ -78,7 +78,7 @@ async function bootRaftMember(context: BootContext): Promise<Member> {
       clusterId: CLUSTER_ID,
       memberId: id,
       directoryId: id,
-      bootId: `${id}-${directory.bootCount}`,
+      bootId: statingVersions(`${id}-${directory.bootCount}`),
       bootCount: directory.bootCount,
     },
     listen: `${id}:${PEER_PORT}`,

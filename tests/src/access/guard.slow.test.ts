@@ -7,6 +7,7 @@ import type { Command } from '../../../src/command/index.ts';
 import { createSystemRandom } from '../../../src/platform/random.ts';
 import { JSON_SUBPROTOCOL } from '../../../src/protocol/index.ts';
 import { LOGIN_TIMEOUT_MS } from '../../../src/wire/guarded-connection.ts';
+import { CLUSTER_VERSIONS } from '../../../src/version.ts';
 import { registration, verdictOf, type Said } from '../../support/clients/raw-clients.ts';
 import type { ServerLife } from '../../support/worlds/server-life.ts';
 import { ServerWorld } from '../../support/worlds/server-world.ts';
@@ -32,6 +33,7 @@ beforeEach(async () => {
   }
   await servers.until('the first token', () => lives.every(({ node }) => node?.node.state.tokens.size === 1));
   leader = servers.leader(lives)!;
+  await servers.until('the rise', () => leader.running.node.state.clusterVersion === CLUSTER_VERSIONS.max);
   follower = lives.find((life) => life !== leader)!.process.host;
 });
 

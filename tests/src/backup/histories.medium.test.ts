@@ -1,6 +1,6 @@
 // Each way back, with what a user must see afterwards (docs/internals/histories.md).
 import { describe, expect, it } from 'vitest';
-import { NEWEST_CLUSTER_VERSION } from '../../../placement/model/features.ts';
+import { hasFeature } from '../../../placement/model/features.ts';
 import { continues, decodeBackup, readDescent, isRestoredFrom } from '../../../src/backup/index.ts';
 import { withRecords } from '../../../src/broker/index.ts';
 import { historyChecks } from '../../../src/health/history.ts';
@@ -104,14 +104,11 @@ describe('an epoch', () => {
   });
 });
 
-it('a new cluster places no shard before it has tried to raise its version', async () => {
+it('the leader of a new cluster takes up its duties only once epochs come from the clock', async () => {
   const w = new ServerWorld();
   const lives = ['n1', 'n2', 'n3'].map((id) => w.begin(id));
-  await w.until('a leader', () => w.leader(lives)?.running.node.leadership().established === true);
-  const { node } = w.leader(lives)!.running;
-  expect(node.state.clusterVersion).toBe(1);
-  await w.outcome(node.askLeader('placement.progress', {}, 10_000));
-  expect(node.state.clusterVersion).toBe(NEWEST_CLUSTER_VERSION);
+  await w.until('a leader', () => w.leader(lives) !== undefined);
+  expect(hasFeature(w.leader(lives)!.running.node.state, 'clockEpochs')).toBe(true);
 });
 
 it('a broker keeps what it has acknowledged from a leader whose directory has gone back unnoticed', async () => {

@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { DEFAULT_BROKER_TIMINGS } from '../../../src/control/index.ts';
 import type { Assignment, Resource } from '../../../placement/index.ts';
 import { DEFAULT_POLICY } from '../../../placement/model/index.ts';
 import { BrokerWorld, type WorldBroker } from '../../support/worlds/broker-world.ts';
@@ -162,9 +163,13 @@ describe('reference brokers under a planner', () => {
     brokers.get(leader)?.process.kill();
     w.disk(leader).settle(false);
     await w.until('another broker leads', () => state().assignments.get(shard)?.leader !== leader);
-    expect(w.world.nowMs - killedMs).toBeGreaterThan(5_500);
+    expect(w.world.nowMs - killedMs).toBeGreaterThan(DEFAULT_BROKER_TIMINGS.leaseMs);
     await w.until('one broker serves the shard', () => serving(shard).length === 1);
     const heir = state().assignments.get(shard)?.leader ?? '';
+    await w.until(
+      'its follower has the records',
+      () => brokers.get(heir)?.broker.offsets(shard)?.acknowledged === 1,
+    );
     const read = await w.outcome(new DataClient(w, `${heir}:1`).request('read', { shard, from: 0 }));
     expect(read).toMatchObject({ records: [{ value: 'kept' }] });
     add(leader);

@@ -285,6 +285,8 @@ n1  127.0.0.1:7501  yes
     const nowMs = timeMs + 40_000;
     const unheard = [{ broker: 'b2', forMs: 5_000 }];
     admin.node.serve('cluster.concerns', async () => concerns({ nowMs, unheard }));
+    const absent = unheard.map((each) => ({ ...each, presence: 'silent' }));
+    admin.node.serve('shard.observations', async () => ({ nowMs, absent, reports: [], waits: [] }));
     const { code, out } = await run('cluster health');
     expect(code).toBe(10);
     expect(out).toContain(

@@ -55,13 +55,13 @@ it('a protected resource refuses them even with --yes, but may grow', async () =
   expect((await world.cli('stream alter orders --shards 4 --yes')).code).toBe(0);
 });
 
-it('--yes does not silence what an owner that is cut off, or an old broker, may do', async () => {
+it('--yes does not silence what an owner that is cut off may do', async () => {
   const world = await CliWorld.start();
   await world.cli('stream alter orders --no-exclusive --yes');
   for (const id of ['b1', 'b2']) world.killHost(id);
   await world.advance(20_000);
   const { note } = await world.cli('shard abandon orders/0 --yes');
-  expect(note).toMatch(/warning: .*older than release 0.3.0 erases them.*\nwarning: If b\d is only cut off/);
+  expect(note).toMatch(/warning: .*keeps them aside.*\nwarning: If b\d is only cut off/);
   expect((await world.cli('stream delete orders --yes')).note).toContain(
     'An owner of orders that is cut off',
   );

@@ -94,7 +94,8 @@ describe('a node whose clock is wrong', () => {
 describe('a cluster that has handed out small epochs', () => {
   async function upgraded() {
     const c = await cluster([0, 0, 0], await worldOf('0.3.0', 'log-only'));
-    for (const name of ['orders', 'cache:web/carts']) await c.call('resource.delete', { name });
+    await c.call('resource.delete', { name: 'orders' });
+    await c.call('resource.delete', { kind: 'cache', name: 'web/carts' });
     return c;
   }
 

@@ -1,3 +1,4 @@
+import { captureRows, ClusterState, encodeRows } from '../../../src/state/index.ts';
 import type { Clock } from '../../../raft/index.ts';
 import {
   Activity,
@@ -30,6 +31,14 @@ const PROCESS = createProcessMetrics('n1');
 /** Tests return only the fields that they look at. */
 type Service = (params: never) => Promise<unknown>;
 
+/** Returns an empty state at the newest version. It takes no entry, so that the first command has revision 1. */
+function risenHarness(): Harness {
+  const [harness, state] = [new Harness(), new ClusterState()];
+  state.setClusterVersion(COMMAND_VERSION);
+  harness.machine.restore(Buffer.concat([...encodeRows(captureRows(state))]), 0);
+  return harness;
+}
+
 /**
  * A node without a quorum. Commands go to the real state machine at once. Its settable fields imitate what a
  * quorum may do.
@@ -57,10 +66,9 @@ export class HarnessNode implements ControlNode {
     throw new EvenkeelError('unreachable', `cannot reach ${member}`);
   };
 
-  constructor(harness = new Harness()) {
+  constructor(harness = risenHarness()) {
     this.harness = harness;
     this.feed = harness.ring;
-    harness.ok({ type: 'raiseVersion', to: COMMAND_VERSION });
   }
 
   get state() {

@@ -1,3 +1,4 @@
+import { CLUSTER_VERSIONS } from '../../../src/version.ts';
 import type { NodeOptions } from '../../../src/server.ts';
 import { beginLife, killLife, type ServerLife } from './server-life.ts';
 import { VirtualWorld } from './virtual-world.ts';
@@ -25,7 +26,10 @@ export class ServerWorld extends VirtualWorld {
       this.begin('n2'),
       this.begin('n3'),
     ];
-    await this.until('a quorum', () => this.leader(lives) !== undefined);
+    await this.until(
+      'a quorum',
+      () => this.leader(lives)?.running.node.state.clusterVersion === CLUSTER_VERSIONS.max,
+    );
     return lives;
   }
 

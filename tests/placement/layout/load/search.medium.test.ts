@@ -24,14 +24,14 @@ function loadsOf(file: ClusterFile, rows = file.assignments): number[] {
 }
 
 /** The cluster at the end of its layout. Planning again must move nothing. */
-function levelled(file: ClusterFile, clusterVersion = 4) {
-  const { aims, conflicts } = layout({ ...snapshot(file), clusterVersion });
+function levelled(file: ClusterFile) {
+  const { aims, conflicts } = layout(snapshot(file));
   const assignments = file.assignments.map((row) => {
     const { leader, replicas } = aims.find(({ shard }) => shard === row.shard) ?? row;
     return { ...row, leader, replicas, inSync: replicas };
   });
   const cluster = { ...file, assignments };
-  expect(layout({ ...snapshot(cluster), clusterVersion }).aims).toEqual([]);
+  expect(layout(snapshot(cluster)).aims).toEqual([]);
   return { cluster, conflicts, loads: loadsOf(cluster), moves: aims.length };
 }
 
@@ -100,12 +100,6 @@ describe('beside what cannot be lowered', () => {
     });
     expect(loads).toEqual([5_004, 330, 330, 330, 330]);
     expect(conflicts).toContainEqual(expect.objectContaining({ rule: 'load', broker: 'w0' }));
-  });
-
-  it('nobody else is levelled while the cluster may have a leader of release 0.2.0', () => {
-    expect(levelled(hotShard, 3).moves).toBe(0);
-    expect(levelled(workers([900, 10, 10], [100, 100, 10], [10, 10, 10]), 3).moves).toBe(0);
-    expect(levelled(workers([50, 30], [20, 0]), 3).loads).toEqual([50, 50]);
   });
 
   it('nothing moves if all are within the tolerance', () => {

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { DEFAULT_BROKER_TIMINGS } from '../../../../src/control/index.ts';
 import { MAX_STOPPING_MS } from '../../../../placement/model/index.ts';
 import { LoadedWorld } from '../../../support/worlds/loaded-world.ts';
 
@@ -126,12 +127,13 @@ describe('a controlled shutdown', () => {
 
   it('does not end the lease of the process that this one has just replaced', async () => {
     const w = await LoadedWorld.start(3, TWO_COPIES);
+    const stoppedAtMs = w.world.nowMs;
     await w.outcome(w.of('b1').broker.stop());
     w.add('b1');
     await w.until('it serves', () => w.of('b1').broker.serving.length === 2);
     await close(w, 'b1', 0);
-    await w.advance(6_000);
-    expect(w.ledBy('b1')).toHaveLength(2);
+    await w.until('another broker leads', () => w.ledBy('b1').length < 2, 7_000);
+    expect(w.world.nowMs - stoppedAtMs).toBeGreaterThan(DEFAULT_BROKER_TIMINGS.leaseMs);
     await w.until('others lead', () => w.ledBy('b1').length === 0, 1_000);
   });
 

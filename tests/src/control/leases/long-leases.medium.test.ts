@@ -34,13 +34,12 @@ it('a lease ends on the slowest clock before its shards are free, also for a lea
   }
 });
 
-it('needs an entry every two leases, and none that a member of release 0.3.0 could not read', () => {
-  const entryAt = (nowMs: number, longLeasesUntilMs: number, clusterVersion = 5) =>
-    longLeasesEntry(nowMs, timings, { longLeasesUntilMs, clusterVersion });
+it('needs an entry every two leases', () => {
+  const entryAt = (nowMs: number, longLeasesUntilMs: number) =>
+    longLeasesEntry(nowMs, timings, { longLeasesUntilMs });
   expect(entryAt(0, 0)).toEqual({ type: 'allowLongLeases', untilMs: 27_500 });
   expect(entryAt(8_000, 27_500)).toBeNull();
   expect(entryAt(8_001, 27_500)).toEqual({ type: 'allowLongLeases', untilMs: 35_501 });
-  expect(entryAt(0, 0, 4)).toBeNull();
 });
 
 describe('nodes that lack CPU', () => {

@@ -35,8 +35,8 @@ describe('the requests of a broker', () => {
     ['heartbeat', 0, {}],
     ['confirm', 3, { shards }],
     ['leave', 20, {}],
-    ['watch', 2, {}],
-    ['watch', 0, { fromRevision: 2 }],
+    ['watch', 1, {}],
+    ['watch', 0, { fromRevision: 1 }],
   ])('slow their principal by their work: %s counts as %d more', async (type, cost, fields) => {
     const { usage, connect } = surfaceRig();
     const { ask, register } = connect();

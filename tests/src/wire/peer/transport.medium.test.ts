@@ -59,7 +59,7 @@ class Member {
     running.push(this.transport);
     this.transport.bind({
       onMessages: (messages) => this.#note(() => this.received.push(...messages)),
-      onPeerUp: (peer, bootId) => this.#note(() => this.told.push(`up ${peer} ${bootId}`)),
+      onPeerUp: (peer, bootId) => this.#note(() => this.told.push(`up ${peer} ${bootId.split('+')[0]}`)),
       onPeerDown: (peer) => this.#note(() => this.told.push(`down ${peer}`)),
       onChunkAsked: () => Promise.resolve(null),
     });
@@ -173,7 +173,7 @@ test('lanes that were answered by two processes of a peer are no connection to i
   const identity = {
     ...identityOf('b'),
     get bootId() {
-      return `boot ${boots[0] ?? 2} of b`;
+      return statingVersions(`boot ${boots[0] ?? 2} of b`);
     },
     get bootCount() {
       return boots.shift() ?? 2;
@@ -351,7 +351,7 @@ test('a handler bound after the start learns of the peers that are connected', a
     clock,
     random,
     logger: SILENT_LOGGER,
-    self: { clusterId: 'test', memberId: 'a', directoryId: 'd', bootId: 'x', bootCount: 1 },
+    self: { clusterId: 'test', memberId: 'a', directoryId: 'd', bootId: statingVersions('x'), bootCount: 1 },
     listen: '127.0.0.1:0',
     peers: new Map([['b', b.transport.address]]),
   });
