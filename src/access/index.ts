@@ -3,7 +3,7 @@ export type { Credentials } from './credentials.ts';
 export { Guard } from './guard.ts';
 export { AUTH_MODES, OPEN_ACCESS, type AccessConfig } from './options.ts';
 export type { Authorization } from './authorization.ts';
-export { covers, hasRole, LIMIT_SYNTAX, parseRights, viewLimitOf, type Reach } from './limited-role.ts';
+export { hasRole, LIMIT_SYNTAX, parseRights, type Reach } from './limited-role.ts';
 export { ANONYMOUS, type Principal, type Need } from './principal.ts';
 export { QUOTAS, type Quota, type ClientConnection } from './quota.ts';
 export { Scope } from './scope.ts';
