@@ -33,7 +33,8 @@ function deferredBy(file: string): string[] {
   return [...source.matchAll(/import\('(\..+?)'\)/g)].map(([, name]) => join(dirname(file), name));
 }
 
-const LIGHT = ['commander', 'ws'];
+/** Any command may read a profile or print YAML, so the two parsers load with it. Together they take about 4 ms. */
+const LIGHT = ['commander', 'ws', 'js-yaml', 'jsonc-parser'];
 const NOUN_FILES = [
   'src/cli/nouns.ts',
   'src/cli/commands/broker/command.ts',
@@ -49,7 +50,7 @@ test('the binary starts without loading any noun', () => {
 const PLANNING = ['src/cli/commands/placement/offline.ts', 'src/cli/commands/kafka/command.ts'];
 
 test.each(['src/program.ts', ...new Set(NOUN_FILES)].filter((file) => !PLANNING.includes(file)))(
-  '%s loads no whole room, and no package but commander and ws',
+  '%s loads no whole room, and only light packages',
   (file) =>
     expect([...packagesOf(file), ...roomsOf(file)].filter((name) => !LIGHT.includes(name))).toEqual([]),
 );
