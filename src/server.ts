@@ -312,9 +312,10 @@ async function openHolds({ config, disk, clock }: NodeOptions, directory: DataDi
   const latest = laterHold(holds.hold, hold);
   // Only the log can tell whether the cluster has passed the hold, so it is replayed where that matters.
   if (holdRefusal(latest, FIRST_CLUSTER_VERSION) !== null) {
-    const { machine } = await replayStorage(directory.storage);
+    const { machine, snapshot, entries } = await replayStorage(directory.storage);
     const refusal = holdRefusal(latest, machine.view.clusterVersion);
-    if (refusal !== null) throw refusal;
+    // An empty node learns the version from the cluster that it joins.
+    if (refusal !== null && (snapshot !== null || entries.length > 0)) throw refusal;
   }
   await holds.merge(hold);
   return holds;

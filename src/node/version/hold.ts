@@ -44,8 +44,9 @@ export function holdRefusal(hold: Omit<Hold, 'serial'>, clusterVersion: number):
   return new EvenkeelError(
     'upgrade_required',
     `the cluster is held at version ${hold.version}, and this release needs version ${CLUSTER_VERSIONS.min}. ` +
-      `To go on, stop all nodes, delete ${FILE_NAME} from each data directory, and start them without ` +
-      '--hold-cluster-version; there is no way back after that. To stay, start the earlier release again',
+      'To go on without a stop, run 0.10.0 on all nodes, end the hold with `evenkeel cluster version release`, and upgrade then. ' +
+      `Otherwise delete ${FILE_NAME} and remove --hold-cluster-version, on every node that is refused; there is no way back after that. ` +
+      'To stay, start the earlier release again',
   );
 }
 

@@ -13,7 +13,7 @@ export function parseStrictJson(json: string, name: string): unknown {
   } catch {
     // The error of `JSON.parse` has no line, and may quote a secret.
   }
-  return parseJsonFile(json, name);
+  return parseJsonFile(json.replace(/^\uFEFF/, ''), name);
 }
 
 /** Returns whether valid JSON stays within the limit of depth, and has no repeated or forbidden key. */

@@ -128,8 +128,7 @@ export class KeyLoadTracker {
       error,
       agoMs: hangs ? 0 : this.#agoMs(atMs),
       firstAgoMs: this.#agoMs(Math.min(atMs, ...inARow.map(({ beganAtMs }) => beganAtMs))),
-      keys: this.hasLoaded ? 0 : inARow.length,
-      inARow: inARow.length,
+      keys: inARow.length,
       ...(!this.hasLoaded && { mostKeys: this.#mostFailedKeys }),
       failsCallers: this.#hasFailedCaller || hangs,
     };

@@ -21,23 +21,23 @@ it.each([
     await clock.advance(limitMs / 2 - 1);
     expect(failed()).toBeUndefined();
     await clock.advance(1);
-    expect(failed()).toMatchObject({ keys: 2, inARow: 2, failsCallers: false });
+    expect(failed()).toMatchObject({ keys: 2, failsCallers: false });
     await clock.advance(limitMs / 2 - 1);
     late.returned(true);
-    expect({ hasLoaded: tracker.hasLoaded, ...failed() }).toMatchObject({ hasLoaded: true, inARow: 0 });
+    expect({ hasLoaded: tracker.hasLoaded, ...failed() }).toMatchObject({ hasLoaded: true, keys: 0 });
     await clock.advance(1);
     overdue.returned(true);
-    expect(failed()).toMatchObject({ inARow: 1, failsCallers: true, error: `load has taken ${limitMs} ms` });
+    expect(failed()).toMatchObject({ keys: 1, failsCallers: true, error: `load has taken ${limitMs} ms` });
   },
 );
 
-it('counts keys and not loads, and from the first success on hides the count from nodes of 0.7.0', () => {
+it('counts keys and not loads, and starts again after a success', () => {
   const { begin, failed } = track();
   for (const key of ['a', 'a', 'b']) begin(key).threw(new Error('no'), true);
-  expect(failed()).toMatchObject({ keys: 2, inARow: 2 });
+  expect(failed()).toMatchObject({ keys: 2 });
   begin('c').returned(true);
   begin('a').threw(new Error('no'), true);
-  expect(failed()).toMatchObject({ keys: 0, inARow: 1 });
+  expect(failed()).toMatchObject({ keys: 1 });
 });
 
 it.each([

@@ -86,6 +86,17 @@ describe('members that come and go', () => {
     },
   );
 
+  it('a new node joins although its options still have a hold that the cluster has passed', async () => {
+    const w = new ServerWorld();
+    const [n1] = await w.quorum();
+    await write(w, n1, 'before');
+    const n4 = w.begin('n4', { initialClusterState: 'existing', holdClusterVersion: 7 }, ['n1', 'n4']);
+    await w.advance(2_000);
+    await change(w, n1, { action: 'add', id: 'n4', address: null, promote: false });
+    await w.until('the log', () => has(n4, 'before'));
+    expect(n4.refused).toBeNull();
+  });
+
   it('a learner serves reads and watches, and local reads also without a quorum', async () => {
     const w = new ServerWorld();
     const voters = await w.quorum();

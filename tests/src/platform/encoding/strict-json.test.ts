@@ -14,6 +14,10 @@ test('parseStrictJson reads what JSON.stringify writes', () => {
   );
 });
 
+test('a text frame may begin with a byte order mark', () => {
+  expect(parseStrictJson('\uFEFF{"a": 1}', 'the frame')).toEqual({ a: 1 });
+});
+
 test.each([
   ['{"a": 1, "a": 2}', 'the file, line 1: an object has the key "a" twice: leave one out'],
   ['{"a": [{"x": {"b": 1,\n"c": "{,", "b": 2}}]}', 'line 2: an object has the key "b" twice'],

@@ -1,13 +1,14 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { ReportedKeyLoads } from '../../../../src/control/workers/key-loads.ts';
 import { KeyedService } from '../../../support/worlds/keyed-service.ts';
-import { asOld } from '../../../support/worlds/old-key-loads.ts';
+import { withoutOptional } from '../../../support/worlds/plain-key-loads.ts';
 
-// All workers but w4 report like those of 0.6.0.
+// All workers but w4 omit the optional fields, as workers in other languages may.
 beforeEach(() => {
   const note = Reflect.get(ReportedKeyLoads.prototype, 'note');
   vi.spyOn(ReportedKeyLoads.prototype, 'note').mockImplementation(function (heartbeat, nowMs) {
-    const keyLoads = heartbeat.broker === 'w4' ? heartbeat.keyLoads : heartbeat.keyLoads?.map(asOld);
+    const keyLoads =
+      heartbeat.broker === 'w4' ? heartbeat.keyLoads : heartbeat.keyLoads?.map(withoutOptional);
     note.call(this, { ...heartbeat, keyLoads }, nowMs);
   });
 });
@@ -23,7 +24,7 @@ const start = (keys: number, pool: number, loadMs?: number) =>
   });
 
 it.each([undefined, 2_000])(
-  'with loadMs %s, a new worker in a rush of large keys is not damped among peers of 0.6.0',
+  'with loadMs %s, a new worker in a rush of large keys is not damped among peers that report less',
   async (loadMs) => {
     const service = await start(3_000, 10, loadMs);
     service.extraMs = (_worker, _call, key) => (key.startsWith('new') ? 0 : 1_000);
