@@ -156,6 +156,11 @@ export const FEATURES = {
     since: 8,
     changes: "`longestLeaseMs` of a snapshot's header, and the entry that sets it",
   },
+  comparedLeaders: {
+    since: 9,
+    changes:
+      'a copy whose broker goes down stays in sync until the leader has confirmed, and an operator may adopt the copy of a leader that waits for such copies',
+  },
 } as const satisfies Record<string, FeatureRow>;
 
 export type Feature = keyof typeof FEATURES;

@@ -131,8 +131,10 @@ export function promote(pass: Pass, row: Assignment, { to, keeps }: Promotion, w
   const isIncomplete = move !== null && move.copied && move.to !== to && !row.inSync.includes(move.to);
   const drops = isNew && !keeps.includes(from) ? from : isIncomplete && !goesOn ? move.to : null;
   // Copies on brokers that do not serve leave the in-sync set, because the new leader may acknowledge records
-  // without them.
-  const inSync = including(row.inSync, to).filter((id) => pass.serves(id));
+  // without them. If it would be alone, they stay until it confirms: it may have to compare its log with one.
+  const present = including(row.inSync, to).filter((id) => pass.serves(id));
+  const isAlone = present.length === 1 && pass.cluster.resourceOf(row.shard).durable;
+  const inSync = isAlone ? row.inSync : present;
   // If the old leader is up but did not confirm, record a failure against it. Otherwise each layout would
   // hand that broker another shard that it does not open.
   const failed = pass.cluster.leaderServes(row) && {

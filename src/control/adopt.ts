@@ -17,8 +17,8 @@ const REPORT_TICKS = 10;
 const NO_RECORDS = { lastEpoch: 0, end: 0 };
 
 /**
- * Gives a shard that no in-sync copy can serve a leader whose copy is not in sync. The answer says which
- * records that loses.
+ * Gives a shard that no in-sync copy can serve a leader whose copy is not in sync, or is uncompared. The answer says
+ * which records that loses.
  */
 export async function adopt(
   leaderTerm: LeaderTerm,
@@ -33,8 +33,10 @@ export async function adopt(
     row = adoptableRow(state, params);
   }
   const { incarnation } = state.brokers.get(from) as BrokerRow;
-  // An adoption has the same condition as an abandonment: the last leader's lease must be over.
-  const refused = await leaderTerm.passes.ask('abandon', shard);
+  // An adoption has the same condition as an abandonment: the last leader's lease must be over. A leader that
+  // waits for a comparison is not replaced, so nothing has to end.
+  const refused =
+    row.leader === from && row.inSync.includes(from) ? null : await leaderTerm.passes.ask('abandon', shard);
   if (refused !== null) throw new EvenkeelError('refused', refused);
   const copies = leaderTerm.reports.recovery.copies(row);
   refuseLesserCopy(leaderTerm, state, params, copies);

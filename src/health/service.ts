@@ -51,7 +51,10 @@ const ADVICE: Partial<Record<ShardCause, (count: CauseCount, state: Advised) => 
   owner_silent: startOrWait,
   owner_lacks_records: () => 'start a broker with a copy in sync',
   owner_cut_off: ({ broker }) => `start ${broker}, or check its way to the nodes`,
-  not_confirmed: readTheLog,
+  not_confirmed: (count) =>
+    count.error === undefined
+      ? readTheLog(count)
+      : `start such a broker. If none can return, run evenkeel shard adopt ${count.shard} --from ${count.broker}`,
   not_drained: (count, { brokers }) =>
     readTheLog(count) +
     (hasWorkerLabel(brokers.get(count.broker ?? '')?.labels)

@@ -1,6 +1,7 @@
 // Gathers the facts that `diagnoseShard` needs, from the state and from what the Raft leader has observed.
 import { worksOn } from '../../placement/model/broker/workers.ts';
 import {
+  awaitedCopies,
   diagnoseShard,
   conditionFor,
   fenceTimeoutOf,
@@ -29,7 +30,7 @@ export interface ShardCondition {
    * not known.
    */
   readonly forMs: number | null;
-  /** The first line of what its handler has thrown, why it is parked, or why its appends are refused. */
+  /** The first line of what its handler has thrown, why it is parked or not confirmed, or why its appends are refused. */
   readonly error?: string;
 }
 
@@ -82,7 +83,7 @@ export class Conditions {
 
   of(shard: string, row: AssignmentRow | undefined = this.state.assignments.get(shard)): ShardCondition {
     const { resource } = splitShard(shard);
-    const { exclusive, minInSync } = this.state.resources.get(resource) ?? {};
+    const { durable, exclusive, minInSync } = this.state.resources.get(resource) ?? {};
     const leader = row?.leader ?? '';
     const owner = this.#ownerOf(leader);
     // After a restore, an owner that has not registered yet may still be serving a non-exclusive shard
@@ -116,10 +117,17 @@ export class Conditions {
         error: parkedText(row.parked, nowMs),
       };
     }
-    const error = cause === 'handler_fails' || cause === 'appends_stall' ? reported?.error : undefined;
+    const ownError = cause === 'handler_fails' || cause === 'appends_stall' ? reported?.error : undefined;
+    const error = cause === 'not_confirmed' && durable === true ? this.#comparisonText(row!) : ownError;
     const ownMs = cause === reported?.cause ? reported.forMs : waitedMs;
     const forMs = this.observed && (this.#absentForMs(leader, this.observed.nowMs) ?? ownMs ?? null);
     return { condition: conditionFor(cause), cause, forMs, ...(error !== undefined && { error }) };
+  }
+
+  #comparisonText(row: AssignmentRow): string | undefined {
+    const awaited = awaitedCopies(row, (id) => isServing(this.state.brokers.get(id)));
+    if (awaited.length === 0) return undefined;
+    return `after an unclean stop, it must compare its copy with the one on ${awaited.join(' or ')}`;
   }
 
   #absentForMs(id: string, nowMs: number): number | undefined {

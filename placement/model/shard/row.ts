@@ -83,6 +83,19 @@ export function confirmed({ inSync }: Assignment, serves: (broker: string) => bo
 }
 
 /**
+ * Returns the absent copies that a running leader may be waiting for before it confirms. After an unclean stop, it must first
+ * compare its log with another copy in sync. The list is empty if one of those runs, or if there is none.
+ */
+export function awaitedCopies(
+  { state, leader, inSync }: Pick<Assignment, 'state' | 'leader' | 'inSync'>,
+  serves: (broker: string) => boolean,
+): string[] {
+  if (state !== 'assigning' || !inSync.includes(leader) || !serves(leader)) return [];
+  const others = inSync.filter((id) => id !== leader);
+  return others.some(serves) ? [] : others;
+}
+
+/**
  * Returns the change for a leader's report that exactly these copies are in sync, or `null` if nothing
  * changes. A move counts as making progress when its destination first comes into sync.
  */

@@ -34,6 +34,7 @@ import {
 } from '../../state/index.ts';
 import { growthProblem } from '../growth.ts';
 import { done, MAX_LISTED, refuse, type Outcome, type Sliced } from '../outcome.ts';
+import { resourceOf } from '../resource.ts';
 import { rewrite, rowsOn, servedBefore, servingIn, type RowPatch } from '../row.ts';
 import { noneNamed } from '../../errors.ts';
 import { changeStore } from './stranded.ts';
@@ -252,8 +253,13 @@ export function* silenceCopies(
   const isServing = servingIn(state);
   const stays = (id: string): boolean => isServing(id) && state.brokers.get(id)?.shutdown === undefined;
   for (const assignment of yield* rowsOn(state, broker)) {
+    // A leader that has not confirmed acknowledges nothing, and may need the copy to compare its log with.
+    const isOpening =
+      assignment.state === 'assigning' &&
+      hasFeature(state, 'comparedLeaders') &&
+      resourceOf(state, assignment.shard)?.durable === true;
     const acknowledges = (id: string): boolean =>
-      id === assignment.leader && isServing(id) && !unheard.has(id);
+      !isOpening && id === assignment.leader && isServing(id) && !unheard.has(id);
     // A copy stays in sync if all brokers of the shard are stopping, so that any of them may lead after their
     // restart.
     const change = assignment.replicas.some(stays) ? silenced(assignment, broker, acknowledges) : null;

@@ -95,7 +95,7 @@ export function parseIdentity(file: string, data: Uint8Array): IdentityRecord {
     );
   }
   const isOld = isOldBrokerIdentity(identity);
-  const { formatVersion, clusterId, broker, storeId, lineage } = identity;
+  const { formatVersion, clusterId, broker, storeId, lineage, stoppedAt } = identity;
   const starts = isOld ? 0 : identity.starts;
   if (isCount(formatVersion) && formatVersion > FORMAT_VERSION)
     throw newerFormat(file, formatVersion, FORMAT_VERSION);
@@ -112,6 +112,7 @@ export function parseIdentity(file: string, data: Uint8Array): IdentityRecord {
     storeId,
     starts,
     ...(isCount(lineage) && { lineage }),
+    ...(isCount(stoppedAt) && { stoppedAt }),
     ...(isOld && { isOld }),
   };
 }

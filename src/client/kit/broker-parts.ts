@@ -26,6 +26,7 @@ import { StartCheck } from './start-check.ts';
 import type { LogId } from './storage/storage.ts';
 import { adaptStoreCount, type Store } from './storage/store.ts';
 import { StoreUpkeep } from './store-upkeep.ts';
+import { UncomparedCopies } from './uncompared.ts';
 
 const BLOCKED_CHECK_MS = 500;
 
@@ -56,6 +57,7 @@ export class BrokerParts {
   readonly client: BrokerClient;
   readonly keeper: ShardKeeper;
   readonly loads: LoadReporter;
+  readonly uncompared: UncomparedCopies;
   readonly #options: ReplicatedBrokerOptions;
   readonly #owner: Owner;
   readonly #awake: AwakeClock;
@@ -100,6 +102,7 @@ export class BrokerParts {
       incarnation: () => client.incarnation,
       onNews: () => client.beatNow(),
     });
+    this.uncompared = new UncomparedCopies(id, store.identity.stoppedCleanly);
     this.keeper = this.#newKeeper();
     const { led, reads } = this.keeper;
     this.#reporter = new Reporter(client, clock, led);
@@ -219,6 +222,7 @@ export class BrokerParts {
       records: this.#owner.store.records,
       discards: this.#discards,
       view: client.view,
+      uncompared: this.uncompared,
       copyRate,
       copyBytesPerSecond: this.#options.copyBytesPerSecond,
       space: () => this.#options.storage.space?.(),

@@ -39,7 +39,7 @@ export class Confirmer {
     const confirmed: Confirmed[] = [];
     for (const shard of shards) {
       const led = this.#led.get(shard);
-      const row = led?.isBehind === true ? undefined : led?.row;
+      const row = led === undefined || led.isBehind || led.awaitsComparison ? undefined : led.row;
       if (row?.state !== 'assigning') this.#waiting.delete(shard);
       else if (this.#underWay.get(shard) !== row.generation) {
         confirmed.push({ shard, generation: row.generation });

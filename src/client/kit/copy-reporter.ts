@@ -1,11 +1,12 @@
 import { isServing } from '../../../placement/model/broker/broker.ts';
+import { awaitedCopies } from '../../../placement/model/shard/row.ts';
 import type { BrokerClient } from '../session/broker-client.ts';
 import type { CopyReportMessage } from '../../protocol/index.ts';
 import type { ShardLogs } from './storage/shard-logs.ts';
 
 /**
- * Reports this broker's copies of shards that have no in-sync copy left to serve them. No leader reports such
- * a shard, and an operator may need the offsets to adopt a copy.
+ * Reports this broker's copies of shards that have no in-sync copy left to serve them, or only an uncompared one.
+ * No leader reports such a shard, and an operator may need the offsets to adopt a copy.
  */
 export class CopyReporter {
   readonly #client: BrokerClient;
@@ -36,8 +37,9 @@ export class CopyReporter {
     const serves = (id: string): boolean => isServing(brokers.get(id));
     const copies: CopyReportMessage[] = [];
     let aside: ReadonlySet<string> | undefined;
-    for (const { shard, generation, inSync, resourceRevision } of assignments.values()) {
-      if (inSync.some(serves)) continue;
+    for (const row of assignments.values()) {
+      const { shard, generation, inSync, resourceRevision } = row;
+      if (inSync.some(serves) && awaitedCopies(row, serves).length === 0) continue;
       const log = this.#records.get(shard);
       const end = log?.resourceRevision === resourceRevision && !log.isEmpty ? log.end : 0;
       aside ??= new Set(this.#records.dropped.map((each) => `${each.shard} ${each.resourceRevision}`));

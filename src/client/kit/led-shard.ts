@@ -1,4 +1,3 @@
-import { isAhead, type LogPosition } from '../../../placement/model/shard/newest.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { nextTurn } from '../../platform/slices.ts';
 import type { ShardReportMessage, WatchedAssignment } from '../../protocol/index.ts';
@@ -21,6 +20,7 @@ import {
   type InSyncEvent,
   type InSyncState,
 } from './in-sync.ts';
+import { Opening } from './opening.ts';
 import { listHeirs, type Standing } from './resignation.ts';
 import type { ShardLog } from './storage/shard-log.ts';
 import { MAX_BYTES_PER_READ, MAX_RECORDS_PER_APPEND } from './storage/sizes.ts';
@@ -47,6 +47,10 @@ interface LedShardOptions extends Pick<Leader, 'log' | 'clock' | 'reads' | 'copy
   readonly row: WatchedAssignment;
   /** This broker's leadership of the shard in the previous epoch, if it led then. */
   readonly before?: LedShard | undefined;
+  /** Whether the broker cannot vouch for this copy, as `UncomparedCopies` says. */
+  readonly isUncompared?: boolean;
+  /** Called when `awaitsComparison` has become false, because a copy has shown its log. */
+  readonly onCompared?: () => void;
   /** Called when there may be something to report. */
   readonly onChange: () => void;
 }
@@ -75,11 +79,10 @@ export class LedShard {
   /** The report by which this leader resigns, once it is sent. It may take effect for as long as its generation lasts. */
   #resignation: { readonly generation: number; readonly inSync: readonly string[] } | null = null;
   #row: WatchedAssignment;
-  /**
-   * The end of the log when the epoch began. Earlier leaders acknowledged some of those records, but this
-   * leader does not know how many.
-   */
-  readonly #opened: LogPosition;
+  readonly #opening: Opening;
+  readonly #onCompared: LedShardOptions['onCompared'];
+  /** The requests of uncompared copies, which are told once they have every record that may be acknowledged. */
+  readonly #uncompared = new Map<string, FollowRequest>();
   #isBehind = false;
   #state: InSyncState;
   #acknowledged = 0;
@@ -94,7 +97,7 @@ export class LedShard {
     this.#row = row;
     this.recordEpoch = row.epoch;
     this.log = log;
-    this.#opened = { lastEpoch: log.epochBefore(log.end), end: log.end };
+    this.#onCompared = options.onCompared;
     this.#clock = clock;
     this.#reads = reads;
     this.#onChange = options.onChange;
@@ -105,6 +108,11 @@ export class LedShard {
     this.#isDiskFull = options.isDiskFull;
     this.#check = options.check;
     this.#standing = options.standing;
+    this.#opening = new Opening(
+      { epoch: row.epoch, lastEpoch: log.epochBefore(log.end), end: log.end },
+      options.isUncompared === true,
+      before === undefined ? undefined : before.#opening,
+    );
     const earlier = before === undefined || before.#isBehind ? undefined : before;
     if (earlier !== undefined) earlier.#complete.noteInSync(earlier.#state);
     this.#complete =
@@ -153,6 +161,7 @@ export class LedShard {
       before: earlier === undefined ? undefined : earlier.#state,
     });
     if (row.state === 'draining') this.#beginFence();
+    if (row.state === 'assigning') this.#opening.noteOthers(this.#othersInSync);
     this.#answerWaiters();
   }
 
@@ -181,6 +190,15 @@ export class LedShard {
    */
   get isBehind(): boolean {
     return this.#isBehind;
+  }
+
+  /** Whether this leader may not confirm the shard yet, because it is uncompared and no copy in sync has shown its log. */
+  get awaitsComparison(): boolean {
+    return this.#row.state === 'assigning' && this.#opening.awaitsWitness(this.#othersInSync);
+  }
+
+  get #othersInSync(): string[] {
+    return this.#state.row.inSync.filter((id) => id !== this.#state.self);
   }
 
   /** Whether this leader has asked to leave the in-sync set. It serves nothing then, since another may lead already. */
@@ -226,7 +244,7 @@ export class LedShard {
    */
   get readableEnd(): number {
     if (this.#isBehind) throw this.#behind();
-    if (this.acknowledged < this.#opened.end) {
+    if (this.acknowledged < this.#opening.end) {
       const what = this.waitsForCheck ? 'is still checking its records' : 'is not ready yet';
       throw (
         this.#tooFew() ??
@@ -261,6 +279,7 @@ export class LedShard {
     this.#followers.remove((id) => !row.replicas.includes(id));
     this.#complete.noteRow(row);
     this.#take({ type: 'row', row, nowMs: this.#clock.now() });
+    if (row.state === 'assigning') this.#opening.noteOthers(this.#othersInSync);
     this.#followers.sendToAll();
   }
 
@@ -326,7 +345,7 @@ export class LedShard {
   /** Handles a copy's request for all records from its end on. */
   follow(request: FollowRequest): void {
     const { broker } = request;
-    this.#stepDownIfBehind(broker, request);
+    if (requiredCopies(this.#state).includes(broker)) this.#heed(request);
     if (this.#refuses(request)) return;
     this.#withoutRoom.delete(broker);
     const send = this.#followers.get(broker)?.send ?? null;
@@ -341,6 +360,7 @@ export class LedShard {
     this.#take({ type: 'acked', copy: broker, end, nowMs: this.#clock.now() });
     if (this.needsOffsetReports && isWhole(this.#state, broker)) this.#onChange();
     follower.acknowledged(end);
+    this.#tellIfCompared(broker, end);
   }
 
   /**
@@ -404,10 +424,7 @@ export class LedShard {
    * `null`.
    */
   change(): ShardReportMessage | null {
-    if (this.#isBehind) {
-      const others = this.#state.row.inSync.filter((id) => id !== this.#state.self);
-      return { ...this.offsets(), inSync: others };
-    }
+    if (this.#isBehind) return { ...this.offsets(), inSync: this.#othersInSync };
     if (this.#closed || this.#row.state === 'assigning' || this.#state.underWay !== null) return null;
     const heirs = this.hasResigned ? [] : this.#heirs();
     if (this.hasResigned || heirs.length > 0) return this.#resign(heirs);
@@ -494,7 +511,8 @@ export class LedShard {
   #refuses({ broker, incarnation, send }: FollowRequest): boolean {
     const { shard, replicas } = this.#row;
     const isOld = (this.#followers.get(broker)?.incarnation ?? 0) > incarnation;
-    if (!this.#closed && !this.#isBehind && !isOld && replicas.includes(broker)) return false;
+    const mayLead = !this.#closed && !this.#isBehind && !this.awaitsComparison;
+    if (mayLead && !isOld && replicas.includes(broker)) return false;
     send({ type: 'refused', shard, epoch: this.epoch });
     return true;
   }
@@ -505,21 +523,26 @@ export class LedShard {
     const nowMs = this.#clock.now();
     this.#take({ type: 'sent', copy, nowMs });
     if (this.#refuses(request)) return;
-    this.#complete.noteCompared(request, verdict.kind === 'continues' ? end : null, this.#opened.end);
-    if (verdict.kind === 'parts') {
+    this.#complete.noteCompared(request, verdict.kind === 'continues' ? end : null, this.#opening.end);
+    const isInDoubt = this.#opening.isInDoubt(request);
+    if (verdict.kind === 'parts' && !isInDoubt) {
       const { kind: _kind, ...cut } = verdict;
       send({ type: 'truncate', shard, epoch, ...cut });
     } else if (verdict.kind === 'continues') {
       this.#take({ type: 'attached', copy, end, nowMs });
       this.#onChange();
       this.#followers.add(request);
+      if (request.uncompared === true) this.#uncompared.set(copy, request);
+      else this.#uncompared.delete(copy);
+      this.#tellIfCompared(copy, end);
     } else if (requiredCopies(this.#state).includes(copy)) {
       // The cluster could still promote this copy. So the copy must leave the in-sync set before it may start
       // again empty.
       this.#take({ type: 'differs', copy, nowMs });
       this.#onChange();
       send({ type: 'refused', shard, epoch });
-    } else if (verdict.kind !== 'apart') send({ type: 'truncate', shard, epoch, to: 0, differs: true });
+    } else if (verdict.kind !== 'apart' || isInDoubt)
+      send({ type: 'truncate', shard, epoch, to: 0, differs: true });
     else if (start === undefined) {
       this.#onUnfit?.(copy);
       send({ type: 'refused', shard, epoch });
@@ -561,16 +584,28 @@ export class LedShard {
     this.#onChange();
   }
 
-  /**
-   * Ends this leadership if an in-sync copy may have records that this log lacks. A copy's records of the
-   * current epoch prove nothing, since this leader sent them.
-   */
-  #stepDownIfBehind(broker: string, position: LogPosition): void {
-    if (this.#isBehind || !requiredCopies(this.#state).includes(broker)) return;
-    if (position.lastEpoch === this.recordEpoch || !isAhead(position, this.#opened)) return;
+  /** Takes the log of a copy in sync as a witness, or ends this leadership if that log may have records which this one lacks. */
+  #heed(request: FollowRequest): void {
+    if (!this.#opening.isBehind(request)) {
+      const waited = this.awaitsComparison;
+      this.#opening.noteWitness(request.broker);
+      if (waited) this.#onCompared?.();
+      return;
+    }
+    // The copy is the newer of two in sync, so it may lead even if this one was its only possible witness.
+    if (request.uncompared === true)
+      request.send({ type: 'compared', shard: this.#row.shard, epoch: this.epoch });
+    if (this.#isBehind) return;
     this.#isBehind = true;
     this.close();
     this.#onChange();
+  }
+
+  #tellIfCompared(copy: string, end: number): void {
+    const request = this.#uncompared.get(copy);
+    if (request === undefined || end < Math.max(this.#acknowledged, this.#opening.end)) return;
+    this.#uncompared.delete(copy);
+    request.send({ type: 'compared', shard: this.#row.shard, epoch: this.epoch });
   }
 
   #assertOpen(): void {

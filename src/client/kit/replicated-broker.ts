@@ -49,6 +49,7 @@ export class ReplicatedBroker {
   /** The running parts of the broker. It is `null` before `start`, and from the beginning of `stop`. */
   #running: Running | null = null;
   #stopping: Promise<void> | undefined;
+  #hasFailed = false;
   #gaveUp: readonly EvenkeelError[] = [];
 
   constructor(options: ReplicatedBrokerOptions) {
@@ -133,7 +134,7 @@ export class ReplicatedBroker {
     parts.close();
     for (const source of [...this.#sources]) source.close(CLOSE.draining, 'the broker stops');
     await listener.close();
-    await store.close();
+    await store.close({ isClean: !this.#hasFailed && parts.uncompared.isEmpty });
   }
 
   /**
@@ -287,6 +288,7 @@ export class ReplicatedBroker {
 
   /** Stops at once: from this call on the broker acknowledges nothing. */
   #fail(error: unknown): void {
+    this.#hasFailed = true;
     if (this.#parts === null) return;
     // The same failure may keep the store from closing. That error is ignored, since the end of the process
     // closes the store.

@@ -18,6 +18,7 @@ import type { ShardLogs } from './storage/shard-logs.ts';
 import { refusesAppends } from './storage/space.ts';
 import type { StartCheck } from './start-check.ts';
 import type { DiskSpace } from './storage/storage.ts';
+import type { UncomparedCopies } from './uncompared.ts';
 
 export interface ShardKeeperOptions {
   readonly self: string;
@@ -28,6 +29,8 @@ export interface ShardKeeperOptions {
   readonly discards: Pick<Discards, 'mustKeep' | 'drop'>;
   readonly catalog: Pick<Catalog, 'noteAcknowledged' | 'acknowledgedEnd'>;
   readonly view: BrokerView;
+  /** Without it, the broker vouches for every copy. */
+  readonly uncompared?: UncomparedCopies;
   readonly copyRate: number;
   readonly copyBytesPerSecond?: number | undefined;
   /** Returns how much room the storage has. Without it, there is always enough. */
@@ -49,7 +52,7 @@ export interface ShardKeeperOptions {
   readonly standing?: () => Standing;
   /** Called when a shard may have something to report. */
   readonly onChange: (shard: string) => void;
-  /** Called when a shard opened at a new epoch, or has a new row while it waits to be confirmed. */
+  /** Called when a shard may be ready to be confirmed: it has opened, been compared, or got a new row. */
   readonly onOpened: (shard: string) => void;
   readonly onOpenedEmpty?: ((opened: OpenedShard) => void) | undefined;
   readonly onFailure: (error: unknown) => void;
@@ -95,6 +98,7 @@ export class ShardKeeper {
       this.#missed = true;
       return;
     }
+    this.#options.uncompared?.begin(view.assignments.values());
     if (update.kind === 'all' || this.#missed) {
       this.#missed = false;
       for (const shard of new Set([...view.assignments.keys(), ...records.shards])) this.#carryOut(shard);
@@ -180,6 +184,7 @@ export class ShardKeeper {
     const { self, records, discards } = this.#options;
     const incarnation = this.#options.incarnation();
     if (this.#closed || incarnation === null) return;
+    this.#options.uncompared?.noteRow(shard, row);
     // The resource is deleted. Nothing is done yet, since another change soon removes the row.
     if (row?.resourceRevision === null) return;
     const isCurrent = (): boolean =>
@@ -239,6 +244,8 @@ export class ShardKeeper {
         freeing: this.#options.freeing,
         check: this.#options.check,
         standing: this.#options.standing,
+        isUncompared: this.#options.uncompared?.has(shard) === true,
+        onCompared: () => onOpened(shard),
         onChange: () => onChange(shard),
         onFailure,
       });
@@ -320,6 +327,7 @@ export class ShardKeeper {
     const net = netTo(broker);
     const sink = new CopySink({
       freeing: this.#options.freeing,
+      uncompared: this.#options.uncompared,
       net,
       clock,
       clusterId,

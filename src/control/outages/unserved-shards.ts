@@ -1,4 +1,10 @@
-import { isServing, rowCause, splitShard, type ShardCause } from '../../../placement/model/index.ts';
+import {
+  awaitedCopies,
+  isServing,
+  rowCause,
+  splitShard,
+  type ShardCause,
+} from '../../../placement/model/index.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { inSlices } from '../../platform/slices.ts';
 import {
@@ -100,7 +106,8 @@ export class UnservedShards {
     if (cause === null) return this.forget(shard);
     const known = this.#all.get(shard);
     const nowMs = this.#nowMs();
-    const isAsked = state === 'assigning' && !waitsForDisks(row) && cause !== 'parked';
+    const isAsked =
+      state === 'assigning' && !waitsForDisks(row) && cause !== 'parked' && !this.#mayAwaitCopies(row);
     if (!isAsked || (known?.epoch !== epoch && !restarted)) this.#askedAtMs.delete(shard);
     if (isAsked && !this.#askedAtMs.has(shard)) this.#askedAtMs.set(shard, nowMs);
     const same = known?.cause === cause ? known : undefined;
@@ -160,6 +167,12 @@ export class UnservedShards {
       if (row?.state === 'assigning') found.set(shard, row.served);
     }
     return found;
+  }
+
+  /** Such a leader is not at fault if it does not confirm, and no other copy could take its place. */
+  #mayAwaitCopies(row: AssignmentRow): boolean {
+    const serves = (id: string): boolean => isServing(this.#state.brokers.get(id));
+    return awaitedCopies(row, serves).length > 0 && isDurable(this.#state, row.shard);
   }
 
   #setRecovering(shard: string, isRecovering: boolean): void {

@@ -12,6 +12,8 @@ export interface FollowRequest extends Digests {
   readonly lastEpoch: number;
   /** The offset of the copy's first record. It is absent if the copy's storage cannot trim. */
   readonly start?: number | undefined;
+  /** Set if the copy wants the message `compared`. */
+  readonly uncompared?: true;
   /** The shared connection at which senders queue. Without one, records are sent at once. */
   readonly link?: Link;
   readonly send: SendToCopy;

@@ -66,6 +66,8 @@ export type FollowMessage =
        * elsewhere.
        */
       readonly start?: number;
+      /** Set if the follower cannot vouch for its log since an unclean stop, and wants the message `compared`. */
+      readonly uncompared?: true;
     } & Digests)
   /** The follower has every record below `end` on disk. */
   | { readonly type: 'ack'; readonly shard: string; readonly epoch: number; readonly end: number }
@@ -104,6 +106,8 @@ export type LeadMessage =
       /** Set if the follower's log comes from another history. The follower then sets its whole log aside. */
       readonly differs?: true;
     } & Digests)
+  /** The follower, which asked as `uncompared`, has every record of the leader that may be acknowledged. */
+  | { readonly type: 'compared'; readonly shard: string; readonly epoch: number }
   /** The broker does not lead the shard at that epoch: the follower asks again later. */
   | { readonly type: 'refused'; readonly shard: string; readonly epoch: number };
 

@@ -13,6 +13,7 @@ import {
   type LeadMessage,
 } from './protocol.ts';
 import { differ, type Digests } from '../storage/digest.ts';
+import type { UncomparedCopies } from '../uncompared.ts';
 import type { ShardLog } from '../storage/shard-log.ts';
 
 const codec = brokerCodec(MSGPACK_SUBPROTOCOL);
@@ -52,6 +53,7 @@ export interface CopySinkOptions {
    * longer followed.
    */
   readonly cut: (log: ShardLog, cut: Cut, isFollowed: () => boolean) => Promise<void>;
+  readonly uncompared?: Pick<UncomparedCopies, 'has' | 'compared'> | undefined;
   /** Whether the disk has no room for further records. */
   readonly lacksSpace?: () => boolean;
   /** Returns what records without room must wait for while the storage frees space, or `null`. */
@@ -182,7 +184,15 @@ export class CopySink {
     const { start, end: endBefore } = log;
     const end = from !== undefined && from > start ? from : endBefore;
     const lastEpoch = log.epochBefore(end);
-    const request = { type: 'follow', shard, epoch, end, lastEpoch, ...(log.canTrim && { start }) } as const;
+    const request = {
+      type: 'follow',
+      shard,
+      epoch,
+      end,
+      lastEpoch,
+      ...(log.canTrim && { start }),
+      ...(this.#options.uncompared?.has(shard) === true && { uncompared: true as const }),
+    } as const;
     if (log.isEmpty) return this.#send(request);
     const connection = this.#connection;
     // Without a connection nothing is sent now. The next connection asks for every shard.
@@ -256,6 +266,9 @@ export class CopySink {
         await this.#options.cut(log, message, () => !this.#closed && this.#followed.get(shard) === followed);
         this.#ask(shard, epoch);
         return;
+      case 'compared':
+        this.#options.uncompared?.compared(shard);
+        return;
       case 'refused':
         this.#retryAfter(followed.backoff.next(), () => this.#ask(shard, epoch));
     }
@@ -310,6 +323,7 @@ function readLead(message: unknown): LeadMessage {
     typeof m['shard'] === 'string' &&
     isCount(m['epoch']) &&
     (m['type'] === 'refused' ||
+      m['type'] === 'compared' ||
       (m['type'] === 'acknowledged' && isCount(m['end'])) ||
       (m['type'] === 'truncate' && isCount(m['to']) && isCount(m['beginAt'] ?? 0)) ||
       (m['type'] === 'records' &&

@@ -15,6 +15,8 @@ export interface Identity {
   readonly starts: number;
   /** The lineage of the cluster that the records belong to. It is absent before the first registration. */
   readonly lineage?: number;
+  /** The value of `starts` at the last clean stop. A snapshot of a running broker has a lower one, or none. */
+  readonly stoppedAt?: number;
 }
 
 /** The broker that opens a store. */
@@ -61,6 +63,16 @@ export class StoreIdentity {
     return this.#identity.lineage ?? null;
   }
 
+  /** Whether the store has not been registered since its last clean stop, or never. */
+  get stoppedCleanly(): boolean {
+    const { starts, stoppedAt } = this.#identity;
+    return starts === 0 || stoppedAt === starts;
+  }
+
+  async noteCleanStop(): Promise<void> {
+    await this.#replace((was) => ({ ...was, stoppedAt: was.starts }));
+  }
+
   /** Implements `StoreCount.join`. */
   async join(lineage: number): Promise<void> {
     await this.#replace((was) => ({ ...was, lineage }));
@@ -84,7 +96,11 @@ export class StoreIdentity {
   /** Takes a new store id. Copies that were registered under the old id no longer count as in sync. */
   async renew(): Promise<void> {
     this.onRenewal();
-    await this.#replace((was) => ({ ...was, storeId: newStoreId(this.#random), starts: 0 }));
+    await this.#replace(({ stoppedAt: _stoppedAt, ...was }) => ({
+      ...was,
+      storeId: newStoreId(this.#random),
+      starts: 0,
+    }));
   }
 
   #replace(change: (was: Identity) => Identity): Promise<Identity> {

@@ -13,7 +13,8 @@ export interface Store {
   readonly seen: Seen;
   readonly catalog: Catalog;
   readonly records: ShardLogs;
-  close(): Promise<void>;
+  /** With `isClean`, the next start trusts the logs as they are. */
+  close(how?: { readonly isClean: boolean }): Promise<void>;
 }
 
 /**
@@ -39,8 +40,10 @@ export async function openStore(
       onFailure,
       call: new StorageTurns(owner.clock).run,
     });
-    const close = async (): Promise<void> => {
+    const close = async ({ isClean } = { isClean: false }): Promise<void> => {
       await records.close();
+      // Without the mark, as on a full disk, the next start only takes the stop for unclean.
+      if (isClean) await identity.noteCleanStop().catch(() => {});
       await storage.close?.();
     };
     return { identity, seen, catalog, records, close };

@@ -1,0 +1,59 @@
+import { isAhead, type LogPosition } from '../../../placement/model/shard/newest.ts';
+
+/** The end of a log when an epoch began. */
+interface Start extends LogPosition {
+  readonly epoch: number;
+}
+
+/**
+ * The log with which a leader began its epoch, and what the logs of other copies say about it. A leader whose disk has
+ * gone back in time lacks acknowledged records, and can learn that only from a copy that is ahead of it.
+ */
+export class Opening {
+  /** Earlier leaders acknowledged some of the records below this offset, but this leader does not know how many. */
+  readonly end: number;
+  readonly #start: Start;
+  /** Whether the copy was uncompared when the epoch began. */
+  readonly #isUncompared: boolean;
+  /** The copies that have shown a log which is not ahead. */
+  readonly #witnesses = new Set<string>();
+  /** Where this process began to lead without a witness, because it was the only copy in sync. */
+  #unwitnessed: Start | undefined;
+
+  /** @param before The opening of the previous epoch, if this process led then. */
+  constructor(start: Start, isUncompared: boolean, before?: Opening) {
+    this.end = start.end;
+    this.#start = start;
+    this.#isUncompared = isUncompared;
+    this.#unwitnessed = before === undefined ? undefined : before.#unwitnessed;
+  }
+
+  /** Whether a copy may have records that the leader lacks. Those of this epoch prove nothing, since the leader sent them. */
+  isBehind(copy: LogPosition): boolean {
+    return copy.lastEpoch !== this.#start.epoch && isAhead(copy, this.#start);
+  }
+
+  /** Records that a copy in sync has shown a log which is not ahead. */
+  noteWitness(copy: string): void {
+    this.#witnesses.add(copy);
+  }
+
+  /**
+   * Whether the leader must wait for one of the other copies in sync. A witness counts only while it is among them, since
+   * one that has left may have shown an empty disk.
+   */
+  awaitsWitness(others: readonly string[]): boolean {
+    return this.#isUncompared && others.length > 0 && !others.some((id) => this.#witnesses.has(id));
+  }
+
+  /** Takes the other copies in sync of a row that waits for the leader's confirmation. */
+  noteOthers(others: readonly string[]): void {
+    if (this.#isUncompared && others.length === 0) this.#unwitnessed ??= this.#start;
+  }
+
+  /** Whether the records that a copy would have to cut may have been acknowledged, for all that the leader knows. */
+  isInDoubt(copy: LogPosition): boolean {
+    const start = this.#unwitnessed;
+    return start !== undefined && copy.lastEpoch < start.epoch && isAhead(copy, start);
+  }
+}
