@@ -40,6 +40,8 @@ export class CopyChecks {
   readonly #rows = new Map<string, AssignmentRow>();
   /** Brokers whose disks a fault has emptied or restored and that have not registered since. */
   readonly #wiped = new Set<string>();
+  /** By broker: the shards in which a snapshot of its running disk passes for a copy in sync, until it has caught up. */
+  readonly #behind = new Map<string, Set<string>>();
   #nowMs = 0;
   #raftLeader: string | null = null;
   #ledSinceMs = 0;
@@ -99,6 +101,11 @@ export class CopyChecks {
   wiped(broker: string): void {
     this.#wiped.add(broker);
     this.hasLostDisks = true;
+  }
+
+  /** Notes that a broker's disk went back in a way that the cluster cannot see when the broker registers. */
+  wentBack(broker: string): void {
+    this.#behind.set(broker, new Set(this.#rows.keys()));
   }
 
   /**
@@ -184,7 +191,8 @@ export class CopyChecks {
       const broker = this.#brokers().get(id);
       if (broker?.isRegistered !== true) continue;
       const end = broker.endOf(shard);
-      if (end < least) {
+      if (end >= least) this.#behind.get(id)?.delete(shard);
+      else if (this.#behind.get(id)?.has(shard) !== true) {
         const counted = `counts as in sync of ${shard} at generation ${generation}`;
         throw new Error(`unsafe: ${id} ${counted} and holds ${end} records of ${least} acknowledged`);
       }

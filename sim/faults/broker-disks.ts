@@ -17,6 +17,16 @@ export type BrokerDiskAction = { readonly atMs: number; readonly target: HostSel
         readonly powerCut: boolean;
         readonly downMs: number;
       }
+    /**
+     * A broker's disk is copied while it runs. Later all brokers crash, and this one returns first, on the copy. That
+     * hits the shards that it led and those that it followed.
+     */
+    | {
+        readonly type: 'returnsFirst';
+        readonly afterMs: number;
+        readonly downMs: number;
+        readonly aloneMs: number;
+      }
     /** Two copies of a broker's disk run in turns. */
     | { readonly type: 'clones'; readonly turns: number; readonly turnMs: number; readonly downMs: number }
     /** A broker is killed and its newest writes are gone when it restarts. */
@@ -52,6 +62,14 @@ const KINDS: Kinds<BrokerDiskAction | HostAction | BitFlipAction> = {
     afterMs: Math.round(random.between(500, 6_000)),
     powerCut: random.chance(0.5),
     downMs: random.pick([10, 10, 1_000, 9_000]),
+  }),
+  brokerReturnsFirst: ({ random, atMs, brokers }) => ({
+    type: 'returnsFirst',
+    atMs,
+    target: random.pick(brokers),
+    afterMs: Math.round(random.between(500, 6_000)),
+    downMs: random.pick([10, 1_000, 9_000]),
+    aloneMs: random.pick([500, 8_000, 20_000]),
   }),
   brokerClones: ({ random, atMs, brokers }) => ({
     type: 'clones',
@@ -95,6 +113,19 @@ export const BROKER_DISKS: Family<BrokerDiskAction> = {
       injector.later(afterMs, () =>
         injector.loseData(target, downMs, () => cluster.disk(target).restore(copy)),
       );
+    },
+
+    returnsFirst({ target, afterMs, downMs, aloneMs }, injector) {
+      const { cluster } = injector;
+      const copy = cluster.disk(target).copy();
+      const goBack = (): void => {
+        cluster.disk(target).restore(copy);
+        cluster.copies.wentBack(target);
+        for (const id of cluster.plan.brokers) cluster.kill(id, { powerCut: true, downMs: downMs + aloneMs });
+        injector.spareBrokers(downMs + aloneMs);
+      };
+      injector.later(afterMs / 2, () => injector.append(target));
+      injector.later(afterMs, () => injector.loseData(target, downMs, goBack));
     },
 
     clones({ target, turns, turnMs, downMs }, injector) {

@@ -141,7 +141,12 @@ export class Injector {
     cluster.kill(broker, { powerCut, downMs });
     change();
     cluster.copies.wiped(broker);
-    this.#sparesUntilMs = world.nowMs + downMs + SPARE_MS;
+    this.spareBrokers(downMs);
+  }
+
+  /** Spares the brokers while one is down for this long, and until it has caught up. */
+  spareBrokers(downMs: number): void {
+    this.#sparesUntilMs = Math.max(this.#sparesUntilMs, this.cluster.world.nowMs + downMs + SPARE_MS);
   }
 
   /** Whether no earlier fault still keeps a broker from the others. */

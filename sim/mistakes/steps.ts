@@ -12,8 +12,6 @@ import { BROKERS, type Site } from './site.ts';
 const NAMES = ['orders', 'payments', 'archive'];
 /** A broker that has been silent for this long is down. */
 const DOWN_MS = 8_000;
-/** A broker saves its notes with each heartbeat, so within this time. */
-const NOTE_MS = 2_000;
 
 /** What the steps of one run share. */
 export interface Desk {
@@ -68,22 +66,11 @@ const brokerGoesBack: Step = async ({ site, ledger, random, snapshots }) => {
   await site.startBroker(id);
 };
 
-/**
- * Waits until every copy in sync has saved how far its log is acknowledged. Only that note protects its records from a leader
- * that has gone back, and a copy that has just caught up has none yet ("Limits" in docs/internals/histories.md).
- */
-async function untilNoted(site: Site): Promise<void> {
-  const listSets = (): string =>
-    JSON.stringify(site.node.state.assignments.list().map(({ inSync }) => inSync));
-  for (let before = ''; before !== listSets(); await site.world.pause(NOTE_MS)) before = listSets();
-}
-
 /** All brokers crash. The one that has gone back starts first, so it may lead with a log that lacks records. */
 const brokerGoesBackAlone: Step = async (desk) => {
   const { site } = desk;
   await snapshot(desk);
-  await site.world.pause(DOWN_MS - NOTE_MS);
-  await untilNoted(site);
+  await site.world.pause(DOWN_MS);
   for (const id of BROKERS) site.killBroker(id);
   await brokerGoesBack(desk);
   await site.world.pause(DOWN_MS);

@@ -420,6 +420,20 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     ],
   },
   {
+    name: 'uncompared-copy-leads',
+    fault: 'a broker that returns first after an unclean stop leads without a comparison',
+    target: 'server',
+    seeds: 20,
+    only: 'brokerReturnsFirst',
+    edits: [
+      {
+        file: 'src/client/kit/storage/identity.ts',
+        find: 'return starts === 0 || stoppedAt === starts;',
+        replace: 'return starts >= 0 || stoppedAt === starts;',
+      },
+    ],
+  },
+  {
     name: 'waiters-below-min-in-sync',
     fault: 'an append that waits is acknowledged after its shard has fallen below minInSync',
     target: 'server',
