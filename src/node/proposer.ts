@@ -145,7 +145,9 @@ export class Proposer {
       await this.#node.readBarrier(endMs - clock.now());
       const refusal = versionRefusal(requirement, state.clusterVersion);
       if (refusal === null) return;
-      if (hasReachedFloor(state) || clock.now() + FLOOR_POLL_MS >= endMs) throw refusal;
+      if (hasReachedFloor(state)) throw refusal;
+      // A leader serves only from the floor on, so the caller may retry as after an election.
+      if (clock.now() + FLOOR_POLL_MS >= endMs) throw noLeader(this.#node.leadership().leaderId);
       await sleep(clock, FLOOR_POLL_MS);
     }
   }

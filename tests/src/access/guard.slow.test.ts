@@ -129,7 +129,7 @@ describe('a token', () => {
   it('has its last use in the state, for one entry a minute', async () => {
     const { id, token } = await create('b1', 'broker:b1');
     const { state } = leader.running.node;
-    const [line, before] = [await dial(follower, token), state.appliedIndex];
+    const [line, before] = [await dial(follower, token), leader.running.raft.status().lastIndex];
     for (let n = 0; n < 8; n++) {
       await line.ask('lastStart', OWN);
       await servers.advance(10_000);

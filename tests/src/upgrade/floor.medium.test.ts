@@ -41,6 +41,21 @@ it('the rise to the floor is the first command that a new leader applies', async
   expect(await world.outcome(Promise.all(versions))).toEqual([FLOOR, FLOOR]);
 });
 
+it('a write that runs out of time before the floor may be retried', async () => {
+  const world = await worldOf('0.7.0', 'snapshot');
+  const lives = ['n1', 'n2'].map((id) => world.begin(id));
+  await world.until('they serve', () => lives.every(({ node }) => node !== null));
+  const { node } = lives[0]!.running;
+  const codes = new Set<string>();
+  while (!hasReachedFloor(node.state)) {
+    node.propose({ type: 'openSession' }, { deadlineMs: 15 }).catch(({ code }) => codes.add(code));
+    await world.advance(5);
+  }
+  await world.advance(100);
+  expect([...codes]).toContain('no_leader');
+  expect([...codes]).not.toContain('upgrade_required');
+});
+
 describe('a hold below the floor', () => {
   const refusal = {
     code: 'upgrade_required',
