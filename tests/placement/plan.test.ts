@@ -252,7 +252,7 @@ describe('failover', () => {
         to: 'b3',
         expect: 9,
         opensEpoch: true,
-        next: { leader: 'b3', inSync: ['b3'], state: 'assigning' },
+        next: { leader: 'b3', inSync: ['b1', 'b3'], state: 'assigning' },
       },
     ]);
     expect(made.steps[0]?.why.rejected).toContainEqual({ broker: 'b2', by: 'out_of_sync' });

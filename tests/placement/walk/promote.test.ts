@@ -67,13 +67,13 @@ const LEADER_TO_B4 = staged({ to: 'b4', copied: true });
 
 it.each<[string, Scene, object]>([
   [
-    'takes the dead leader out of sync, and blames nobody',
+    'leaves the dead leader in sync for a comparison if the new one would be alone, and blames nobody',
     {},
     {
       drops: null,
       opensEpoch: true,
       requires: [{ broker: 'b2', allowDraining: false }],
-      next: { replicas: ['b1', 'b2'], inSync: ['b2'], state: 'assigning', failedMoves: 0 },
+      next: { replicas: ['b1', 'b2'], inSync: ['b1', 'b2'], state: 'assigning', failedMoves: 0 },
     },
   ],
   [

@@ -152,9 +152,11 @@ describe("a broker's disk", () => {
     await serveOrders();
     const back = leader();
     halt(follower());
+    await w.until('it is alone', () => row()?.inSync.length === 1);
     halt(back);
     const old = w.disk(back).copy();
     add(back);
+    await w.until('it has registered again', () => w.quorum.machine.view.brokers.get(back)?.starts === 2);
     await w.until('it serves alone', () => row()?.inSync.length === 1 && row()?.state === 'active');
     await append('a');
     halt(back);

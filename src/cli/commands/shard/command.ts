@@ -95,7 +95,7 @@ function addAdopt(noun: CliCommand, environment: CliEnvironment): void {
   clusterCommand(
     noun
       .command('adopt <shard>')
-      .description('let a copy that is behind lead, if no in-sync copy will come back')
+      .description('let a copy lead that may be behind, if no other in-sync copy will come back')
       .destructive()
       .example('shard adopt orders/3 --from b2 --dry-run', 'shard adopt orders/3 --from b2')
       .requiredOption('--from <broker>', 'the broker whose copy becomes the leader')
