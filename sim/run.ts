@@ -44,6 +44,7 @@ import { IMPORT_MS } from './targets/server-operations.ts';
 import type { Member, SimTarget } from './targets/target.ts';
 import { SimClient } from './workload/client.ts';
 import { CallHistory } from './workload/history.ts';
+import { readAtDeposed } from './workload/deposed.ts';
 import { Operator } from './workload/operator.ts';
 import { RecordClient } from './workload/record-client.ts';
 import { Service } from './workload/service.ts';
@@ -171,6 +172,7 @@ class Run {
       onStranded: (leader) => this.#askStranded(leader),
       onSucceeded: (old, next) => this.#world.guard(witness.compare(old, next)),
       onBroker: (broker) => this.#appendAt(broker),
+      onDeposed: (broker) => readAtDeposed(this.#cluster, broker, `deposed ${++this.#aimed}`),
     });
     scheduleFaults(this.#plan.actions, faults);
     this.#cluster.startAll();

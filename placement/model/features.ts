@@ -161,6 +161,11 @@ export const FEATURES = {
     changes:
       'a copy whose broker goes down stays in sync until the leader has confirmed, and an operator may adopt the copy of a leader that waits for such copies',
   },
+  confirmedReads: {
+    since: 9,
+    changes:
+      'a failover between brokers that confirm their reads does not wait for the lease, and every member passes `leasedForMs` on to the new leader',
+  },
 } as const satisfies Record<string, FeatureRow>;
 
 export type Feature = keyof typeof FEATURES;

@@ -60,6 +60,11 @@ export interface Reports {
    */
   readonly nonExclusive?: ReadonlySet<string>;
   /**
+   * The brokers that confirm their epoch before they answer a read, and have no earlier process with a lease. A failover among
+   * them does not wait for the lease. Default: none.
+   */
+  readonly confirmsReads?: ReadonlySet<string>;
+  /**
    * The brokers that were not heard for the length of a lease, or whose connection has closed, but that are
    * not declared down or left yet. Each is heard again or declared down within `expiryMs + marginMs`.
    */

@@ -27,9 +27,22 @@ export function vacancies(pass: Pass): Map<string, Assignment> {
     if (cluster.leaderServes(row) && !mayReplace(pass, row)) continue;
     if (backsOff(pass, row)) continue;
     const hasDrained = row.move?.step === 'fenced' && pass.report(row)?.drained === true;
-    if (hasDrained || !(isLeased(pass, row, row.leader) || isAwaited(pass, row))) vacant.set(shard, row);
+    const mayGoOn = hasDrained || isFencedByCopies(pass, row);
+    if (mayGoOn || !(isLeased(pass, row, row.leader) || isAwaited(pass, row))) vacant.set(shard, row);
   }
   return vacant;
+}
+
+/**
+ * Whether a leader that is down can do no harm on its lease once a copy in sync has taken over. It needs that copy for every
+ * append and every read (docs/internals/failover.md).
+ */
+function isFencedByCopies(pass: Pass, row: Assignment): boolean {
+  const { cluster, reports } = pass;
+  const confirms = (id: string): boolean => reports.confirmsReads?.has(id) === true;
+  if (!confirms(row.leader) || cluster.brokers.get(row.leader)?.lifecycle !== 'down') return false;
+  const heirs = row.inSync.filter((id) => pass.serves(id));
+  return cluster.resourceOf(row.shard).durable && heirs.length > 0 && heirs.every(confirms);
 }
 
 export function isAwaited(pass: Pass, row: Assignment, broker = row.leader): boolean {

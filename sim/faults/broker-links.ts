@@ -3,7 +3,7 @@ import { ANY_LEADER, type HostSelector } from '../scenario.ts';
 import { HEALTHY_DISK } from '../world/disk.ts';
 import { EARLY_MS, LASTS_MS, type Family, type Kinds } from './family.ts';
 import { MOMENT_MS, pairsBetween, type Injector } from './injector.ts';
-import { pairsOf, type NetworkAction } from './network.ts';
+import { isolate, pairsOf, type NetworkAction } from './network.ts';
 
 /** A broker that is silent for this long is certainly declared down. */
 export const COUNTED_OUT_MS = 9_000;
@@ -32,6 +32,11 @@ export type BrokerLinkAction = { readonly atMs: number; readonly target: HostSel
   /** The broker registers and sends only heartbeats. Then it recovers or is killed. */
   (
     | { readonly type: 'mute'; readonly forMs: number; readonly kill: boolean }
+    /**
+     * The broker loses the nodes and the other brokers at once, so its shards fail over while it has a lease. Readers stay with
+     * it, and producers go to its successors.
+     */
+    | { readonly type: 'depose'; readonly closes: boolean; readonly forMs: number }
     /** The answers to the broker's next reports are lost. */
     | { readonly type: 'loseAnswers'; readonly reports: number; readonly deafMs: number }
     /** Other brokers cannot reach its listener for copies, as with a wrong address or a firewall. */
@@ -65,6 +70,13 @@ const KINDS: Kinds<BrokerLinkAction | NetworkAction> = {
     const pairs = random.chance(0.6) ? pairsBetween([from], [to]) : pairsOf(from, [to], 'out');
     return { type: 'cut', atMs, pairs, forMs: random.pick([15_000, 45_000]) };
   },
+  brokerDeposed: ({ random, atMs, brokers }) => ({
+    type: 'depose',
+    atMs,
+    target: random.pick(brokers),
+    closes: random.chance(0.7),
+    forMs: random.pick([1_000, 3_000, 8_000]),
+  }),
   brokerCopiesRefused: ({ random, atMs, brokers }) => ({
     type: 'refuseCopies',
     atMs,
@@ -136,6 +148,13 @@ export const BROKER_LINKS: Family<BrokerLinkAction> = {
   pools: { rare: KINDS },
   lasting: ['brokerNeverReached', 'brokerReportsLost'],
   inject: {
+    depose({ target, closes, forMs }, injector) {
+      const { network, hosts } = injector.cluster;
+      injector.clients.onDeposed(target);
+      if (closes) for (const other of hosts) network.breakConnections(target, other);
+      isolate(injector, target, 'both', forMs);
+    },
+
     mute: ({ target, forMs, kill }, injector) => mute(injector, target, forMs, kill),
 
     loseAnswers({ target, reports, deafMs }, injector) {

@@ -24,6 +24,8 @@ export interface FaultClients {
   onSucceeded(old: string, next: string): void;
   /** Called when a fault is about to hit this broker. */
   onBroker(broker: string): void;
+  /** Called when this broker is about to be replaced without learning of it. */
+  onDeposed(broker: string): void;
 }
 
 /** What the faults of one run have in common: ways to harm the cluster for a time, and the healing that ends them. */

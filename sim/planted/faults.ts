@@ -434,6 +434,34 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     ],
   },
   {
+    name: 'read-without-round',
+    fault: 'a leader answers a read on its lease alone, although its failover does not wait for that',
+    target: 'server',
+    seeds: 20,
+    only: 'brokerDeposed',
+    edits: [
+      {
+        file: 'src/client/kit/data-api.ts',
+        find: 'if (led.row.exclusive !== false) await led.rounds.join();',
+        replace: 'await Promise.resolve();',
+      },
+    ],
+  },
+  {
+    name: 'listed-during-old-lease',
+    fault: 'a new leader lists its shard while the old leader still has a lease',
+    target: 'server',
+    seeds: 20,
+    only: 'brokerDeposed',
+    edits: [
+      {
+        file: 'src/client/kit/confirmer.ts',
+        find: 'return (this.#leasedUntilMs.get(led) ?? 0) <= this.#clock.now();',
+        replace: 'return this.#leasedUntilMs.get(led) !== -1;',
+      },
+    ],
+  },
+  {
     name: 'waiters-below-min-in-sync',
     fault: 'an append that waits is acknowledged after its shard has fallen below minInSync',
     target: 'server',

@@ -20,7 +20,7 @@ export async function bootBroker(context: BootContext): Promise<RunningBroker> {
         id,
         type,
         shard,
-        type === 'append' ? broker.mayAcknowledge(shard) : broker.serving.includes(shard),
+        type === 'append' ? broker.mayAcknowledge(shard) : broker.mayServe(shard),
       ),
     ),
   );

@@ -68,6 +68,11 @@ export class RecordClient {
     );
   }
 
+  /** Reads at this broker, without retries. */
+  async readOnce(shard: string, route: Route): Promise<void> {
+    await this.#attempt({ client: this.name, type: 'read', shard, value: '', thinkMs: 0 }, route);
+  }
+
   /** Reads each shard until it answers. */
   async readAll(shards: readonly string[]): Promise<void> {
     for (const shard of shards) {

@@ -32,6 +32,14 @@ interface Caller {
   readonly by?: string | undefined;
 }
 
+/** What is known about a broker that is declared gone. */
+interface Declaration {
+  readonly leaseEnded?: boolean;
+  readonly leaseOver?: LeaseOver | undefined;
+  /** Other brokers that may have failed with it, although they do not count as unheard yet. */
+  readonly late?: readonly string[];
+}
+
 /**
  * One term of this node as Raft leader, from its no-op entry until the node loses the term. The object has
  * everything that the leader knows and the log does not, so a new leader starts without that knowledge.
@@ -237,13 +245,13 @@ export class LeaderTerm {
     broker: string,
     incarnation: number,
     lifecycle: 'down' | 'left',
-    { leaseEnded = false, leaseOver }: { leaseEnded?: boolean; leaseOver?: LeaseOver | undefined } = {},
+    { leaseEnded = false, leaseOver, late = [] }: Declaration = {},
   ): Promise<void> {
     const silentSinceMs =
       lifecycle === 'left' || leaseOver?.proof === 'died'
         ? Math.ceil(this.nowMs())
         : this.silentSinceMs(broker, incarnation);
-    const unheard = this.#unheardBut(broker);
+    const unheard = [...new Set([...this.#unheardBut(broker), ...late])].filter((id) => id !== broker);
     const others = unheard.length === 0 ? {} : { unheard };
     const command = {
       type: 'setLifecycle',

@@ -13,6 +13,8 @@ export interface SessionRef {
    * learns it too.
    */
   readonly nonExclusive?: true;
+  /** Set if the broker confirms its epoch before it answers a read. */
+  readonly confirmsReads?: true;
   /** The token of the broker's process, with which a successor can prove that process dead. */
   readonly process?: string;
 }
@@ -114,7 +116,11 @@ export interface ReportParams extends SessionParams, RequestFields<'report'> {}
 export interface ConfirmParams extends SessionParams, RequestFields<'confirm'> {}
 
 export interface ShardResults {
-  readonly results: readonly { readonly shard: string; readonly result: ShardResult }[];
+  readonly results: readonly {
+    readonly shard: string;
+    readonly result: ShardResult;
+    readonly leasedForMs?: number;
+  }[];
 }
 
 export interface LeaveParams extends SessionParams, RequestFields<'leave'> {}

@@ -176,6 +176,8 @@ export interface AlarmsMessage extends z.output<typeof alarms> {}
 
 export const heartbeat = message({
   incarnation: integer,
+  /** Set if somebody waits for this heartbeat, so that the node passes it on at once. */
+  urgent: flag,
   unserved: optional(unservedGroups),
   moreUnserved: flag,
   freeBytes: optional(integer),
@@ -186,6 +188,8 @@ export const heartbeat = message({
   /** As in `register`. */
   leaseless: flag,
   links: optional<LinksMessage>(links),
+  /** The brokers that lead shards of the sender, and whose connections to it have closed or fallen silent. */
+  lostLeaders: optional(list(linkTarget.broker)),
   /** How long the broker's process was paused, if that has cost it its lease, ms. */
   stalledMs: optional(integer),
   requests: optional<RequestCountsMessage>(requestCounts),

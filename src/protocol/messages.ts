@@ -185,7 +185,14 @@ export interface BrokerAnswers {
     /** The shards of `discards` whose copies the broker must keep aside. */
     readonly keep?: readonly string[];
   };
-  readonly confirm: { readonly results: readonly { readonly shard: string; readonly result: ShardResult }[] };
+  readonly confirm: {
+    readonly results: readonly {
+      readonly shard: string;
+      readonly result: ShardResult;
+      /** For how long an earlier leader of the shard may still have a lease, ms. Only a broker with `confirmsReads` gets it. */
+      readonly leasedForMs?: number;
+    }[];
+  };
   readonly resolve: {
     readonly shard: string;
     /** The shard's id, which is the `shard` of its row in a watch. No rename changes it. */

@@ -74,6 +74,8 @@ const register = message({
   highestEpoch: optional(integer),
   /** The broker understands `exclusive: false`. */
   nonExclusive: flag,
+  /** The broker confirms its epoch with the copies in sync before it answers a read. */
+  confirmsReads: flag,
   /** The worker understands `leaseFromRevision`, so it may resume a registration that was declared down. */
   revivable: flag,
   /** The worker reports when a shard works while its own row has `untried`. */

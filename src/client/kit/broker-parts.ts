@@ -57,6 +57,7 @@ export class BrokerParts {
   readonly client: BrokerClient;
   readonly keeper: ShardKeeper;
   readonly loads: LoadReporter;
+  readonly confirmer: Confirmer;
   readonly uncompared: UncomparedCopies;
   readonly #options: ReplicatedBrokerOptions;
   readonly #owner: Owner;
@@ -64,7 +65,6 @@ export class BrokerParts {
   readonly #discards: Discards;
   readonly #reporter: Reporter;
   readonly #copyReporter: CopyReporter;
-  readonly #confirmer: Confirmer;
   readonly #upkeep: StoreUpkeep;
   readonly #check: StartCheck;
   readonly #links: LinkChecks;
@@ -107,7 +107,7 @@ export class BrokerParts {
     const { led, reads } = this.keeper;
     this.#reporter = new Reporter(client, clock, led);
     this.#copyReporter = new CopyReporter(client, store.records);
-    this.#confirmer = new Confirmer(client, clock, led);
+    this.confirmer = new Confirmer(client, clock, led);
     this.#upkeep = new StoreUpkeep({ id, clock, client, storage, store, led, reads, onFailure: fail });
     this.loads = new LoadReporter({
       clock,
@@ -187,6 +187,8 @@ export class BrokerParts {
       token,
       clusterId,
       nonExclusive: true,
+      confirmsReads: true,
+      lostLeaders: () => this.keeper.lostLeaders(),
       reportDeath: this.#options.reportDeath ?? true,
       unserved: () => stalledAmong(this.keeper.led, space.fullForMs()),
       diskSpace: () => space.report(),
@@ -230,10 +232,12 @@ export class BrokerParts {
       check: this.#check,
       onUnfit: (broker) => this.#warnOfUnfit(broker),
       onLinkTrouble: (leader) => this.#links.suspect(leader),
+      onLostChange: () => client.beatSoon(),
+      askNodes: (onAnswer) => client.beatSoon(onAnswer),
       standing: () => ({ brokers: client.view.brokers, cutOff: this.#cutOff, isExiting: this.#isExiting }),
       incarnation: () => (client.isViewCurrent ? client.incarnation : null),
       onChange: (shard) => this.#reporter.changed(shard),
-      onOpened: (shard) => this.#confirmer.opened(shard),
+      onOpened: (shard) => this.confirmer.opened(shard),
       onOpenedEmpty,
       onFailure: this.#owner.fail,
     });
@@ -257,7 +261,7 @@ export class BrokerParts {
         this.#links.ask(checkLinks);
         this.#reporter.beat(term !== this.#term);
         this.#copyReporter.beat(term !== this.#term);
-        this.#confirmer.beat();
+        this.confirmer.beat();
         this.loads.beat(loadReportMs);
         this.#discards.beat();
         this.#upkeep.beat();

@@ -6,6 +6,7 @@ import type { LedShard } from './led-shard.ts';
 interface Confirmed {
   readonly shard: string;
   readonly generation: number;
+  readonly led: LedShard;
 }
 
 /**
@@ -14,14 +15,18 @@ interface Confirmed {
  */
 export class Confirmer {
   readonly #client: BrokerClient;
+  readonly #clock: Clock;
   readonly #led: ReadonlyMap<string, LedShard>;
   readonly #queue: SendQueue;
   readonly #waiting = new Set<string>();
   /** For each shard, the generation in a confirmation that has no result yet. */
   readonly #underWay = new Map<string, number>();
+  /** For each leadership that has been confirmed, until when an earlier leader may have a lease. */
+  readonly #leasedUntilMs = new WeakMap<LedShard, number>();
 
   constructor(client: BrokerClient, clock: Clock, led: ReadonlyMap<string, LedShard>) {
     this.#client = client;
+    this.#clock = clock;
     this.#led = led;
     this.#queue = new SendQueue(client, clock, (shards) => this.#send(shards));
   }
@@ -29,6 +34,11 @@ export class Confirmer {
   opened(shard: string): void {
     this.#waiting.add(shard);
     this.#queue.add(shard);
+  }
+
+  /** Whether the leases of all earlier leaders of an active shard have ended. */
+  isSoleOwner(led: LedShard): boolean {
+    return (this.#leasedUntilMs.get(led) ?? 0) <= this.#clock.now();
   }
 
   beat(): void {
@@ -39,10 +49,13 @@ export class Confirmer {
     const confirmed: Confirmed[] = [];
     for (const shard of shards) {
       const led = this.#led.get(shard);
-      const row = led === undefined || led.isBehind || led.awaitsComparison ? undefined : led.row;
-      if (row?.state !== 'assigning') this.#waiting.delete(shard);
-      else if (this.#underWay.get(shard) !== row.generation) {
-        confirmed.push({ shard, generation: row.generation });
+      if (led === undefined || led.row.state !== 'assigning' || led.isBehind || led.awaitsComparison) {
+        this.#waiting.delete(shard);
+        continue;
+      }
+      const { row } = led;
+      if (this.#underWay.get(shard) !== row.generation) {
+        confirmed.push({ shard, generation: row.generation, led });
         this.#underWay.set(shard, row.generation);
       }
     }
@@ -50,10 +63,22 @@ export class Confirmer {
   }
 
   async #confirm(confirmed: readonly Confirmed[]): Promise<void> {
+    // The watch may show a shard as active before the answer says how long those leases last.
+    const unknown = confirmed.filter(
+      ({ led }) => !this.#leasedUntilMs.has(led) && led.row.replicas.length > 1,
+    );
+    for (const { led } of unknown) this.#leasedUntilMs.set(led, Infinity);
     try {
-      await this.#client.confirm(confirmed);
+      const results = await this.#client.confirm(
+        confirmed.map(({ shard, generation }) => ({ shard, generation })),
+      );
+      confirmed.forEach(({ led }, at) =>
+        this.#leasedUntilMs.set(led, this.#clock.now() + (results[at]?.leasedForMs ?? 0)),
+      );
     } catch {
       // The broker is not connected, or got no answer. The next heartbeat sends the confirmation again.
+      for (const { led } of unknown)
+        this.#leasedUntilMs.set(led, this.#clock.now() + this.#client.failoverMs);
     }
     for (const { shard, generation } of confirmed) {
       if (this.#underWay.get(shard) === generation) this.#underWay.delete(shard);

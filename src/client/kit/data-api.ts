@@ -108,8 +108,14 @@ async function respond(host: DataHost, message: Fields, reads: DataReadTurns): P
       // Appends are refused and not queued when the broker is full, so that a client on the network cannot
       // fill its memory.
       return append(host, shardIn(host, message), payloadsIn(message), { whenFull: 'refuse' });
-    case 'read':
-      return reads.run(async () => asText(await read(host, shardIn(host, message), message)));
+    case 'read': {
+      const shard = shardIn(host, message);
+      // A read that waits for its round has no turn yet, so that one shard does not hold up the others.
+      return reads.run(
+        () => beginRead(host, shard, message),
+        async (begun) => asText(await finishRead(host, begun)),
+      );
+    }
     default:
       throw new EvenkeelError('unknown_method', 'the request type must be append or read');
   }
@@ -214,25 +220,42 @@ export async function append(
 }
 
 /** Reads acknowledged records of the shard with this id. */
-export async function read(host: DataHost, shard: string, { from, limit }: Fields): Promise<ReadResult> {
+export async function read(host: DataHost, shard: string, fields: Fields): Promise<ReadResult> {
+  return finishRead(host, await beginRead(host, shard, fields));
+}
+
+/** A read for which the leadership has been confirmed. */
+interface BegunRead {
+  readonly led: LedShard;
+  readonly asked: number | null;
+  readonly most: number;
+}
+
+async function beginRead(host: DataHost, shard: string, { from, limit }: Fields): Promise<BegunRead> {
   const asked = from ?? null;
   const most = limit ?? MAX_RECORDS_PER_READ;
   if ((asked !== null && !isCount(asked)) || !isCount(most)) {
     throw new EvenkeelError('invalid_argument', 'from and limit must be integers, 0 or more');
   }
   const led = host.serve(shard);
+  if (led.row.exclusive !== false) await led.rounds.join();
+  return { led, asked, most };
+}
+
+async function finishRead(host: DataHost, begun: BegunRead): Promise<ReadResult> {
+  const { led, asked, most } = begun;
+  const { shard } = led.log;
+  assertServes(host, led);
   const end = led.readableEnd;
   const start = asked ?? led.log.start;
   const count = Math.min(most, MAX_RECORDS_PER_READ, Math.max(0, end - start));
   const records = await led.read(start, count);
   // The leadership is checked again, since the lease may have ended during the read, and another leader may
   // have replaced the records.
-  if (host.serve(shard) !== led) {
-    throw new EvenkeelError('unavailable', `the leader of ${shard} changed during the read; retry`);
-  }
+  assertServes(host, led);
   const oldest = led.log.start;
   if (start < oldest) {
-    if (asked === null) return read(host, shard, { limit });
+    if (asked === null) return finishRead(host, begun);
     const message = `${led.row.name ?? shard} begins at offset ${oldest}, because earlier records are trimmed: read from there`;
     throw new EvenkeelError('not_found', message, { reason: 'trimmed', start: oldest });
   }
@@ -245,6 +268,12 @@ export async function read(host: DataHost, shard: string, { from, limit }: Field
     ...(oldest > 0 && { start: oldest }),
     end,
   };
+}
+
+function assertServes(host: DataHost, led: LedShard): void {
+  const { shard } = led.log;
+  if (host.serve(shard) !== led)
+    throw new EvenkeelError('unavailable', `the leader of ${shard} changed during the read; retry`);
 }
 
 function isCount(value: unknown): value is number {

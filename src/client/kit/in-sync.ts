@@ -4,6 +4,8 @@
  * in-sync copy.
  */
 export const REPLICA_LAG_MS = 10_000;
+/** A connected copy that lags by less than this keeps up well enough for another to leave at once, ms. */
+const PROMPT_MS = 500;
 /**
  * The time that a lagging copy has at least left when its leader learns of a new epoch, ms. A copy that
  * learnt of the epoch first has been refusing the leader's records, and needs a moment to return.
@@ -196,6 +198,13 @@ export function isWhole(state: InSyncState, copy: string): boolean {
   if (copy === state.self) return true;
   const known = state.copies.get(copy);
   return known !== undefined && known.isAttached && known.end === state.end;
+}
+
+/** Whether a copy that is gone may leave the set at once, because two others, and `minInSync`, remain and keep up. */
+export function mayLeaveAtOnce(state: InSyncState, copy: string, minInSync: number, nowMs: number): boolean {
+  const keepsUp = (id: string): boolean =>
+    id === state.self || (state.copies.get(id)?.isAttached === true && lagMs(state, id, nowMs) < PROMPT_MS);
+  return state.row.inSync.filter((id) => id !== copy && keepsUp(id)).length >= Math.max(2, minInSync);
 }
 
 /**

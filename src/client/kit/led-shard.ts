@@ -10,10 +10,12 @@ import type { Leader } from './copy/follower.ts';
 import { Followers } from './copy/followers.ts';
 import { Pacer } from './copy/pacer.ts';
 import type { SendToCopy } from './copy/protocol.ts';
+import type { GoneFollowers } from './gone-followers.ts';
 import {
   afterEvent,
   isWhole,
   lagMs,
+  mayLeaveAtOnce,
   openInSync,
   requiredCopies,
   setToReport,
@@ -21,6 +23,7 @@ import {
   type InSyncState,
 } from './in-sync.ts';
 import { Opening } from './opening.ts';
+import { ReadRounds, type RoundHost } from './read-rounds.ts';
 import { listHeirs, type Standing } from './resignation.ts';
 import type { ShardLog } from './storage/shard-log.ts';
 import { MAX_BYTES_PER_READ, MAX_RECORDS_PER_APPEND } from './storage/sizes.ts';
@@ -43,6 +46,10 @@ interface LedShardOptions extends Pick<Leader, 'log' | 'clock' | 'reads' | 'copy
   readonly check?: { readonly isRunning: boolean; hurry(): void } | undefined;
   /** Returns what the broker knows of the others. Without it, the leader never resigns. */
   readonly standing?: (() => Standing) | undefined;
+  /** Without it, a follower that is gone has its whole lag. */
+  readonly gone?: Pick<GoneFollowers, 'watch'> | undefined;
+  /** Without it, only the copies can confirm the epoch for a read. */
+  readonly askNodes?: RoundHost['askNodes'] | undefined;
   readonly self: string;
   readonly row: WatchedAssignment;
   /** This broker's leadership of the shard in the previous epoch, if it led then. */
@@ -64,6 +71,8 @@ export class LedShard {
   /** The epoch that new records are stamped with. */
   readonly recordEpoch: number;
   readonly log: ShardLog;
+  readonly rounds: ReadRounds;
+  readonly #gone: LedShardOptions['gone'];
   readonly #clock: Clock;
   readonly #onChange: () => void;
   readonly #followers: Followers;
@@ -149,6 +158,14 @@ export class LedShard {
         requiredCopies(this.#state).some((id) => this.#followers.get(id)?.isFasterThan(than) === true),
       recent: (from, limit) => this.#appends.recent(from, limit),
       take: (event) => this.#take(event),
+    });
+    this.#gone = options.gone;
+    this.rounds = new ReadRounds({
+      clock,
+      name: row.name ?? row.shard,
+      others: () => requiredCopies(this.#state).filter((id) => id !== self),
+      probe: (copy, round) => this.#followers.get(copy)?.probe(round) === true,
+      askNodes: (onAnswer) => options.askNodes?.(onAnswer),
     });
     this.#comparisons = new Comparisons(log, reads, onFailure);
     this.#state = openInSync({
@@ -289,6 +306,7 @@ export class LedShard {
    */
   close(): void {
     this.#closed = true;
+    this.rounds.close();
     this.#comparisons.cancel();
     this.#followers.remove();
     this.giveUp(
@@ -317,6 +335,7 @@ export class LedShard {
       );
     }
     if (this.isIdle) this.#progressAtMs = this.#clock.now();
+    if (this.#state.row.inSync.length > 2) this.#gone?.watch(this);
     const records = payloads.map((payload) => ({ epoch: this.recordEpoch, payload }));
     if (recheck === undefined) return this.#appends.add(records);
     return this.#appends.add(records, () => {
@@ -380,6 +399,21 @@ export class LedShard {
     if (this.#followers.get(broker)?.send !== send) return;
     this.detach(broker, send);
     this.#withoutRoom.add(broker);
+    this.#onChange();
+  }
+
+  /** Returns the copies in sync that lack some of this log's records. */
+  awaitedCopies(): string[] {
+    const { copies, end } = this.#state;
+    return this.#othersInSync.filter((id) => (copies.get(id)?.end ?? 0) < end);
+  }
+
+  /** Takes a copy that is gone out of the in-sync set, if enough others keep up. */
+  goOnWithout(copy: string): void {
+    const nowMs = this.#clock.now();
+    const isLeaving = lagMs(this.#state, copy, nowMs) === Infinity;
+    if (isLeaving || !mayLeaveAtOnce(this.#state, copy, this.#row.minInSync ?? 1, nowMs)) return;
+    this.#take({ type: 'refuses', copy, nowMs });
     this.#onChange();
   }
 

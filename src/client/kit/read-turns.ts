@@ -25,21 +25,22 @@ export class DataReadTurns {
   }
 
   /**
-   * Runs the read once the limits allow it.
+   * Runs `prepare` at once, and `read` with its result once the limits allow it.
    * @throws `overloaded`
    */
-  run<T>(read: () => Promise<T>): Promise<T> {
-    if (this.#open >= MAX_OPEN_READS)
-      return Promise.reject(overloaded(`${MAX_OPEN_READS} reads have no answer yet`));
+  async run<P, T>(prepare: () => Promise<P>, read: (prepared: P) => Promise<T>): Promise<T> {
+    if (this.#open >= MAX_OPEN_READS) throw overloaded(`${MAX_OPEN_READS} reads have no answer yet`);
     this.#open++;
-    return new Promise((resolve) => {
-      const end = (): void => {
-        this.#open--;
-        this.#gate.leave(begin);
-      };
-      const begin = (): void => resolve(this.#readIfWanted(read).finally(end));
-      this.#gate.enter(begin);
-    });
+    try {
+      const prepared = await prepare();
+      return await new Promise<T>((resolve) => {
+        const begin = (): void =>
+          resolve(this.#readIfWanted(() => read(prepared)).finally(() => this.#gate.leave(begin)));
+        this.#gate.enter(begin);
+      });
+    } finally {
+      this.#open--;
+    }
   }
 
   /** Drops the reads that wait, because nobody would get their answers. */

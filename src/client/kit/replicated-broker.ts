@@ -184,15 +184,18 @@ export class ReplicatedBroker {
     return behind.length === 0 ? null : `copies not in sync: ${behind.length} of ${rows.length}`;
   }
 
-  /** Shards that this broker may serve as leader right now. */
+  /** The ids of the shards that `shards` lists. */
   get serving(): readonly string[] {
-    return this.#served.list().map(({ log }) => log.shard);
+    return this.#served.listOwned().map(({ log }) => log.shard);
   }
 
-  /** Returns the shards that the broker serves, by their present names. */
+  /**
+   * Returns the shards that the broker serves, by their present names. No other broker lists an exclusive one at the same time. So
+   * after a failover, a shard is listed only once the lease of its last leader has ended, although it takes requests before.
+   */
   shards(): { readonly shard: string; readonly epoch: number }[] {
     if (this.#served.isClosing) return [];
-    return this.#served.list().map(({ row, epoch }) => ({ shard: row.name ?? row.shard, epoch }));
+    return this.#served.listOwned().map(({ row, epoch }) => ({ shard: row.name ?? row.shard, epoch }));
   }
 
   /** Appends to the shard with this name, and resolves once the records are acknowledged. */
@@ -234,6 +237,11 @@ export class ReplicatedBroker {
     return log.start;
   }
 
+  /** Whether the broker takes requests for the shard with this id. It may do so before `shards` lists it. */
+  mayServe(shard: string): boolean {
+    return this.#served.list().some(({ log }) => log.shard === shard);
+  }
+
   /**
    * Whether the broker may acknowledge records that it has taken for the shard, because it serves or drains
    * the shard.
@@ -267,6 +275,7 @@ export class ReplicatedBroker {
       led: (shard: string) => this.#parts?.keeper.led.get(shard),
       incarnationOf: (id: string) => this.#parts?.client.view.countsFrom(id) ?? 0,
       whyNotFrom: this.#port.whyNotFrom.bind(this.#port),
+      followers: () => this.#parts?.keeper.gone,
       ended: (source: CopySource) => this.#sources.delete(source),
     };
     return {

@@ -2,6 +2,7 @@ import { EvenkeelError } from '../../errors.ts';
 import type { BrokerClient } from '../session/broker-client.ts';
 import type { LoadReporter } from '../session/load-reporter.ts';
 import type { UnservedShard } from '../session/unserved-report.ts';
+import type { Confirmer } from './confirmer.ts';
 import type { DataHost } from './data-api.ts';
 import type { LedShard } from './led-shard.ts';
 
@@ -17,6 +18,7 @@ const CHECK_IS_AWAITED = 'the only copy in sync is still checking its records af
 interface Running {
   readonly client: BrokerClient;
   readonly keeper: { readonly led: ReadonlyMap<string, LedShard> };
+  readonly confirmer: Pick<Confirmer, 'isSoleOwner'>;
   readonly loads: Pick<LoadReporter, 'add'>;
   /** Records that the broker is about to append to this log without a lease. */
   noteUnleased(log: LedShard['log']): void;
@@ -44,6 +46,12 @@ export class ServedShards implements DataHost {
     return [...(this.#running()?.keeper.led ?? [])]
       .filter(([id]) => this.#leads(id, 'active'))
       .map(([, led]) => led);
+  }
+
+  /** Like `list`, without the exclusive shards that an earlier leader may still list, because its lease has not ended. */
+  listOwned(): LedShard[] {
+    const confirmer = this.#running()?.confirmer;
+    return this.list().filter((led) => led.row.exclusive === false || confirmer?.isSoleOwner(led) === true);
   }
 
   /** Refuses further requests. Returns whether every append has its answer. */

@@ -9,6 +9,7 @@ import { CopyBudget } from './copy/budget.ts';
 import { COPY_ADDRESS } from './copy/protocol.ts';
 import { CopySink, type Cut } from './copy/sink.ts';
 import type { Discards } from './discards.ts';
+import { GoneFollowers } from './gone-followers.ts';
 import { LedShard } from './led-shard.ts';
 import type { Standing } from './resignation.ts';
 import type { Catalog } from './storage/catalog.ts';
@@ -48,6 +49,10 @@ export interface ShardKeeperOptions {
   readonly incarnation: () => number | null;
   /** Called when the connection to a leader is lost, or cannot be opened. */
   readonly onLinkTrouble?: (leader: string) => void;
+  /** Called when `lostLeaders` has changed. */
+  readonly onLostChange?: () => void;
+  /** Calls back once a later heartbeat has been answered. */
+  readonly askNodes?: (onAnswer: () => void) => void;
   /** Returns what the broker knows of the others. Without it, its leaders never resign. */
   readonly standing?: () => Standing;
   /** Called when a shard may have something to report. */
@@ -66,6 +71,7 @@ export class ShardKeeper {
   readonly led = new Map<string, LedShard>();
   /** Times the disk reads that the followers of the led shards wait for. */
   readonly reads: SyncTimes;
+  readonly gone: GoneFollowers;
   readonly #options: ShardKeeperOptions;
   readonly #budget: CopyBudget;
   /** The sink for each leading broker, keyed by that broker's id. */
@@ -89,7 +95,13 @@ export class ShardKeeper {
   constructor(options: ShardKeeperOptions) {
     this.#options = options;
     this.reads = new SyncTimes(options.clock);
+    this.gone = new GoneFollowers(options.clock);
     this.#budget = new CopyBudget(options.clock, options.copyBytesPerSecond);
+  }
+
+  /** Returns the brokers that lead shards of this one, and that it has lost. */
+  lostLeaders(): string[] {
+    return [...this.#sinks].flatMap(([broker, sink]) => (sink.hasLostLeader ? broker : []));
   }
 
   update(update: ViewUpdate): void {
@@ -136,6 +148,7 @@ export class ShardKeeper {
 
   close(): void {
     this.#closed = true;
+    this.gone.close();
     for (const shard of [...this.led.keys()]) this.#stopLeading(shard);
     for (const sink of this.#sinks.values()) sink.close();
     this.#sinks.clear();
@@ -244,6 +257,8 @@ export class ShardKeeper {
         freeing: this.#options.freeing,
         check: this.#options.check,
         standing: this.#options.standing,
+        gone: this.gone,
+        askNodes: this.#options.askNodes,
         isUncompared: this.#options.uncompared?.has(shard) === true,
         onCompared: () => onOpened(shard),
         onChange: () => onChange(shard),
@@ -334,6 +349,7 @@ export class ShardKeeper {
       self,
       leader: broker,
       onTrouble: () => this.#options.onLinkTrouble?.(broker),
+      onLostChange: () => this.#options.onLostChange?.(),
       address,
       incarnation,
       cut,

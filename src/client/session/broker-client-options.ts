@@ -34,6 +34,13 @@ export interface BrokerClientOptions extends ConnectionOptions {
    */
   readonly nonExclusive?: boolean | undefined;
   /**
+   * Tells the cluster that this broker confirms its epoch with the copies in sync before it answers a read. A failover to such a
+   * copy then does not wait for its lease.
+   */
+  readonly confirmsReads?: boolean | undefined;
+  /** Called before each heartbeat. Returns the brokers that lead shards of this one, and that it has lost. */
+  readonly lostLeaders?: (() => readonly string[]) | undefined;
+  /**
    * Lets a worker that was declared down for its silence continue as the same incarnation, with the shards
    * that it still has.
    */
@@ -91,6 +98,8 @@ export const BROKER_CLIENT_RULES: Rules<BrokerClientOptions> = {
   clusterId: TEXT,
   store: OBJECT,
   nonExclusive: FLAG,
+  confirmsReads: FLAG,
+  lostLeaders: FUNCTION,
   revivable: FLAG,
   trials: FLAG,
   reportDeath: FLAG,

@@ -78,6 +78,7 @@ export class BrokerClient {
       ...vitalFields(given),
       ...keyFields(given),
       ...(given.links && { links: given.links() }),
+      ...lostFields(given.lostLeaders?.() ?? []),
       ...(given.requests && { requests: given.requests() }),
       ...this.#stall,
     });
@@ -318,6 +319,14 @@ export class BrokerClient {
     this.#heartbeats?.beatNow();
   }
 
+  /**
+   * Sends a heartbeat within 50 ms, which all callers share. If the cluster accepts it, `onAnswer` is called: this broker had then
+   * not been declared down at some moment after this call.
+   */
+  beatSoon(onAnswer?: () => void): void {
+    this.#heartbeats?.beatSoon(onAnswer);
+  }
+
   async #depart(type: 'shutdown' | 'leave', last: object, options: CloseOptions): Promise<Closed> {
     const shutdown = new Shutdown(this.#id, this, this.#clock, { seesOtherBrokers: this.#seesOtherBrokers });
     const send =
@@ -440,6 +449,10 @@ export class BrokerClient {
 function spaceFields(bytes: number | null | undefined): { freeBytes?: number } {
   const freeBytes = Math.max(0, Math.floor(bytes ?? NaN));
   return Number.isSafeInteger(freeBytes) ? { freeBytes } : {};
+}
+
+function lostFields(lostLeaders: readonly string[]): object {
+  return lostLeaders.length === 0 ? {} : { lostLeaders };
 }
 
 function vitalFields(given: Pick<BrokerClientOptions, 'diskSpace' | 'certificate' | 'checking'>): object {

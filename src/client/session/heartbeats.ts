@@ -15,6 +15,8 @@ const MAX_BEATS_UNANSWERED = 4;
 const PATIENCE = 3;
 /** With each answer, the remembered slowest time shrinks by this factor. */
 const DECAY = 0.75;
+/** The shortest time between a heartbeat and one that `beatSoon` asks for, ms. */
+const SOONEST_MS = 50;
 
 interface HeartbeatOptions {
   readonly connection: BrokerConnection;
@@ -44,6 +46,7 @@ interface SentBeat {
   readonly moment: Moment;
   /** The interval between heartbeats at that time. */
   readonly heartbeatMs: number;
+  readonly onAnswers: readonly (() => void)[];
 }
 
 /** Renews the lease of one registration over one connection, from `start` to `stop`. */
@@ -51,6 +54,9 @@ export class Heartbeats {
   readonly #options: HeartbeatOptions;
   #unanswered = 0;
   #renewedAtMs: number;
+  #beatAtMs = -Infinity;
+  /** Who waits for the answer to the next heartbeat. It is `null` unless `beatSoon` has asked for one. */
+  #onAnswers: (() => void)[] | null = null;
   /** When the next heartbeat is due at the latest. */
   #dueAtMs = Infinity;
   /**
@@ -92,6 +98,18 @@ export class Heartbeats {
     if (this.#timer.isSet) this.#beat();
   }
 
+  /** Like `beatNow`, for news that may come often. `onAnswer` is called only if that heartbeat is accepted. */
+  beatSoon(onAnswer?: () => void): void {
+    if (!this.#timer.isSet) return;
+    if (this.#onAnswers === null)
+      this.#timer.set(
+        () => this.#beat(),
+        Math.max(0, this.#beatAtMs + SOONEST_MS - this.#options.clock.now()),
+      );
+    this.#onAnswers ??= [];
+    if (onAnswer !== undefined) this.#onAnswers.push(onAnswer);
+  }
+
   /** Call this when the view has changed. */
   viewChanged(): void {
     if (this.#awaitedRevision === null || this.#options.lags(this.#awaitedRevision)) return;
@@ -112,13 +130,19 @@ export class Heartbeats {
     this.#noteStall();
     this.#dueAtMs = clock.now() + heartbeatMs;
     this.#timer.set(() => this.#beat(), heartbeatMs);
-    const nowMs = clock.now();
+    const nowMs = (this.#beatAtMs = clock.now());
+    const onAnswers = this.#onAnswers;
+    this.#onAnswers = null;
     if (this.#isNodeUseless(nowMs)) return onUseless();
     if (this.#unanswered >= MAX_BEATS_UNANSWERED) return;
 
-    const sent: SentBeat = { atMs: nowMs, moment: lease.moment(), heartbeatMs };
+    const sent: SentBeat = { atMs: nowMs, moment: lease.moment(), heartbeatMs, onAnswers: onAnswers ?? [] };
     this.#unanswered++;
-    const fields = { incarnation: registered.incarnation, ...this.#options.fields() };
+    const fields = {
+      incarnation: registered.incarnation,
+      ...(onAnswers && { urgent: true }),
+      ...this.#options.fields(),
+    };
     // Refusals are handled by the second argument of `then`, so that an error thrown by a handler does not
     // count as a refusal.
     unawaited(
@@ -147,7 +171,7 @@ export class Heartbeats {
     this.#slowestMs = Math.max(clock.now() - sent.atMs, DECAY * (this.#slowestMs ?? 0));
     this.#pace = { leaseMs: answer.leaseMs, heartbeatMs: answer.heartbeatMs ?? registered.heartbeatMs };
     // If the nodes ask for more frequent heartbeats, the timer that is set would fire too late.
-    if (this.#pace.heartbeatMs < sent.heartbeatMs)
+    if (this.#pace.heartbeatMs < sent.heartbeatMs && this.#onAnswers === null)
       this.#timer.set(() => this.#beat(), Math.max(0, sent.atMs + this.#pace.heartbeatMs - clock.now()));
     // While the lease is valid the broker cannot have been declared down, so its view need not catch up
     // first.
@@ -158,6 +182,7 @@ export class Heartbeats {
       lease.renew(sent.moment, { leaseMs: answer.leaseMs, marginMs: answer.marginMs ?? registered.marginMs });
     }
     onAnswer(answer);
+    for (const call of sent.onAnswers) call();
   }
 
   #refused(error: unknown): void {

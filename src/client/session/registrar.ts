@@ -15,7 +15,7 @@ const REPORT_ATTEMPTS = 5;
 
 interface RegistrarOptions extends Pick<
   BrokerClientOptions,
-  'clusterId' | 'registration' | 'store' | 'nonExclusive' | 'revivable' | 'trials'
+  'clusterId' | 'registration' | 'store' | 'nonExclusive' | 'confirmsReads' | 'revivable' | 'trials'
 > {
   readonly clock: Clock;
   readonly lease: Lease;
@@ -183,9 +183,10 @@ export class Registrar {
 
   /** Returns the fields of `register` that say which optional parts of the protocol the broker supports. */
   #describeAbilities(resumes: number | null): object {
-    const { nonExclusive, trials, revivable, lease } = this.#options;
+    const { nonExclusive, confirmsReads, trials, revivable, lease } = this.#options;
     return {
       ...(nonExclusive === true && { nonExclusive }),
+      ...(confirmsReads === true && { confirmsReads }),
       ...(trials === true && { trials }),
       ...(revivable === true && resumes !== null && !lease.isGivenUp && { revivable }),
     };

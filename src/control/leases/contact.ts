@@ -22,6 +22,7 @@ export function disconnected(
   const { broker, incarnation, session, byBroker, diedOf } = params;
   if (byBroker === true) leaderTerm.outages.lostConnections.note(params);
   leaderTerm.leases.liveness.disconnected(broker, incarnation, session, diedOf);
+  leaderTerm.outages.witnesses.judgeSoon();
   const row = state.brokers.get(broker);
   const leaseOver = row && proofAfterClose(state, leaderTerm.leases.liveness, row, leaderTerm.nowMs());
   // If this declaration fails, the next tick tries again.

@@ -12,15 +12,17 @@
  *     4.0 s   b1's lease ends, and b1 stops serving.
  *     6.5 s   The leader has not heard b1 for `expiryMs` + `marginMs`. It declares b1 down, and promotes b2.
  *
+ * A replicated shard of the kit fails over sooner, because its copies fence the old leader (docs/internals/failover.md).
+ *
  * Three rules keep this safe when the Raft leader changes. A lease is granted only after a quorum has confirmed
  * the leadership (`heartbeats.ts`), a new leader counts every silence from zero (`liveness.ts`), and it waits for
  * the longest lease that the log records (`longest-lease.ts`).
  */
-import type { Reports } from '../../../placement/model/index.ts';
-import type { Change } from '../../state/index.ts';
+import { hasFeature, type Reports } from '../../../placement/model/index.ts';
+import type { AssignmentRow, BrokerRow, Change } from '../../state/index.ts';
 import type { ControlOptions } from '../options.ts';
 import type { Proposer } from '../upkeep/proposals.ts';
-import { leasedUntil, Liveness } from './liveness.ts';
+import { earlierLeaseEndMs, leasedUntil, leaseEndMs, Liveness } from './liveness.ts';
 import { Leaseless } from './leaseless.ts';
 import { LongestLease } from './longest-lease.ts';
 import { RestartLoops } from './restart-loops.ts';
@@ -57,10 +59,36 @@ export class Leases {
       for (const each of [this.liveness, this.leaseless]) each.forget(change.id);
   }
 
+  /** Whether every process of the broker that may have a lease confirms its epoch before it answers a read. */
+  confirmsReads(row: BrokerRow, nowMs: number): boolean {
+    const { node, timings } = this.#options;
+    return (
+      this.liveness.confirmsReads(row) &&
+      hasFeature(node.state, 'confirmedReads') &&
+      earlierLeaseEndMs(row, timings, node.state) <= nowMs
+    );
+  }
+
+  /**
+   * Returns for how long an earlier leader of a shard may still have a lease, ms. That broker is still among the shard's
+   * copies, since a copy is not dropped while its broker is gone and has a lease.
+   */
+  leasedForMs({ leader, replicas }: AssignmentRow, nowMs: number): number {
+    const { node, timings } = this.#options;
+    const others = replicas.flatMap((id) => (id === leader ? [] : (node.state.brokers.get(id) ?? [])));
+    return Math.max(
+      0,
+      ...others.map((row) => (row.imported ? 0 : leaseEndMs(row, timings, node.state) - nowMs)),
+    );
+  }
+
   forPlanner(
     nowMs: number,
     shards?: readonly string[],
-  ): Pick<Reports, 'leasedUntilMs' | 'leaderLeasedUntilMs' | 'nonExclusive' | 'unheard' | 'patience'> {
+  ): Pick<
+    Reports,
+    'leasedUntilMs' | 'leaderLeasedUntilMs' | 'nonExclusive' | 'confirmsReads' | 'unheard' | 'patience'
+  > {
     const {
       node: { state },
       timings,
@@ -71,6 +99,11 @@ export class Leases {
       leaderLeasedUntilMs: this.restartLoops.leases(state, shards),
       nonExclusive: new Set(
         [...leasedUntilMs.keys()].filter((id) => this.liveness.understandsNonExclusive(id)),
+      ),
+      confirmsReads: new Set(
+        leasedUntilMs.size === 0
+          ? []
+          : [...state.brokers.values()].flatMap((row) => (this.confirmsReads(row, nowMs) ? row.id : [])),
       ),
       unheard: new Set([...this.liveness.unheard(state.brokers.values()), ...this.leaseless.distrusted]),
       patience: this.liveness.patience,

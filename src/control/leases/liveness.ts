@@ -232,6 +232,23 @@ export class Liveness {
     return contact !== undefined && this.#reliedOnUntilMs(contact) <= this.#clock.now();
   }
 
+  /** Whether the broker's present process has said that it confirms its epoch before it answers a read. */
+  confirmsReads({ id, incarnation }: BrokerRow): boolean {
+    const contact = this.#contacts.get(id);
+    return contact?.incarnation === incarnation && contact.session?.confirmsReads === true;
+  }
+
+  /** Returns how long the broker has been silent while this process was awake, ms. */
+  awakeSilenceMs({ id, incarnation }: BrokerRow): number {
+    return this.#awakeNowMs() - this.#contact(id, incarnation).heardAwakeMs;
+  }
+
+  /** Returns how long ago the broker's connection closed, ms, or `null` if it is not known to be closed. */
+  closedForMs({ id, incarnation }: BrokerRow): number | null {
+    const { disconnected, closedAtMs } = this.#contact(id, incarnation);
+    return disconnected ? this.#clock.now() - closedAtMs : null;
+  }
+
   /**
    * Returns how long ago the broker was last heard, in real ms. If it was never heard, the time counts from
    * when this leader began to listen.
@@ -323,6 +340,11 @@ export function leaseEndMs(row: BrokerRow, timings: BrokerTimings, state: LeaseR
   // lease, which the code below checks.
   if (gone && row.shutdown !== 'stopped' && row.leaseOver !== true)
     return freeAtMs(row.downSinceMs ?? row.registeredAtMs, timings, state);
+  return earlierLeaseEndMs(row, timings, state);
+}
+
+/** Returns until when a process that the broker's present one has replaced may serve on its lease. */
+export function earlierLeaseEndMs(row: BrokerRow, timings: BrokerTimings, state: LeaseRecord): number {
   const { earlierHeardAtMs = row.registeredAtMs } = row;
   return earlierHeardAtMs === 0 ? 0 : freeAtMs(earlierHeardAtMs, timings, state);
 }

@@ -13,6 +13,7 @@ import { Returns } from './returns.ts';
 import { ServeFirst } from './serve-first.ts';
 import { Unresponsive } from './unresponsive.ts';
 import { UnservedShards } from './unserved-shards.ts';
+import { Witnesses } from './witnesses.ts';
 
 /** Nodes that are always slow must still replace a leader that hangs, so a backlog excuses only this much, ms. */
 const MOST_BACKLOG_MS = 60_000;
@@ -23,7 +24,12 @@ interface Term {
   readonly passes: { wake(): void };
   readonly isOver: boolean;
   nowMs(): number;
-  declare(broker: string, incarnation: number, lifecycle: 'down'): Promise<void>;
+  declare(
+    broker: string,
+    incarnation: number,
+    lifecycle: 'down',
+    how?: { late: readonly string[] },
+  ): Promise<void>;
 }
 
 /**
@@ -34,6 +40,7 @@ export class Outages {
   readonly unserved: UnservedShards;
   readonly unresponsive: Unresponsive;
   readonly lostConnections: LostConnections;
+  readonly witnesses: Witnesses;
   readonly backlog: Backlog;
   readonly returns = new Returns();
   readonly failover: Failover;
@@ -64,6 +71,16 @@ export class Outages {
       wakePasses: () => term.passes.wake(),
     });
     this.#crashWaits = new CrashWaits(state, timings.expiryMs);
+    this.witnesses = new Witnesses({
+      state,
+      clock,
+      leases: term.leases,
+      nowMs: () => term.nowMs(),
+      declare({ id: broker, incarnation }, late) {
+        log.info({ broker, incarnation }, 'declaring a broker down that its followers have lost too');
+        return term.declare(broker, incarnation, 'down', { late });
+      },
+    });
     this.lostConnections = new LostConnections({ state, liveness, clock }, (broker, incarnation) => {
       log.info({ broker, incarnation }, 'declaring a broker down whose connection has closed');
       // If this declaration fails, the broker is declared down later for its silence.
@@ -116,5 +133,6 @@ export class Outages {
   close(): void {
     this.failover.close();
     this.lostConnections.close();
+    this.witnesses.close();
   }
 }

@@ -302,7 +302,7 @@ function openSession(
   leaderTerm: LeaderTerm,
   {
     row,
-    params: { nonExclusive, process, leaseless },
+    params: { nonExclusive, confirmsReads, process, leaseless },
   }: { readonly row: BrokerRow; readonly params: RegisterParams },
   timings: BrokerTimings,
   { revision, origin }: Pick<StateView, 'revision' | 'origin'>,
@@ -310,6 +310,7 @@ function openSession(
   const session = {
     ...leaderTerm.nextSession(),
     ...(nonExclusive && { nonExclusive }),
+    ...(confirmsReads && { confirmsReads }),
     ...(process && { process }),
   };
   leaderTerm.registrations.refused.forget(row.id);

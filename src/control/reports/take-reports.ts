@@ -198,7 +198,20 @@ export async function confirm(
     const rows = await write(leaderTerm, { type: 'confirm', broker, incarnation, shards });
     part.forEach(({ at }, n) => results.set(at, resultOf(rows[n])));
   }
-  return inOrder(params.shards, results);
+  const answer = inOrder(params.shards, results);
+  return params.session.confirmsReads === true ? withLeases(leaderTerm, state, answer) : answer;
+}
+
+/** Tells a new leader from when on it is the only broker that lists its shard. */
+function withLeases(leaderTerm: LeaderTerm, state: StateView, { results }: ShardResults): ShardResults {
+  const nowMs = leaderTerm.nowMs();
+  return {
+    results: results.map((result) => {
+      const row = assignmentWithId(state, result.shard);
+      const leasedForMs = row === undefined ? 0 : Math.ceil(leaderTerm.leases.leasedForMs(row, nowMs));
+      return leasedForMs === 0 ? result : { ...result, leasedForMs };
+    }),
+  };
 }
 
 /**

@@ -24,7 +24,7 @@ export function reachOfRequest(request: BrokerRequest, state: StateView): Reach 
       return request.broker === null ? null : reachOfOwner(request.broker, state);
     case 'heartbeat':
       // Workers copy no records, so limited credentials may not report on the links between brokers.
-      if (request.links !== undefined) return null;
+      if (request.links !== undefined || request.lostLeaders !== undefined) return null;
       return request.unserved?.flatMap(({ shards }) => Object.keys(shards).map(keyOfShard)) ?? [];
     case 'confirm':
       return request.shards.map(({ shard }) => keyOfShard(shard));

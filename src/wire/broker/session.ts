@@ -282,11 +282,13 @@ export class BrokerSession {
     if (fields.unsaved?.later) this.#host.heartbeats.flush();
     if (isFirst || fields.unserved || fields.unsaved || fields.requests?.failedHops)
       return this.#ask('broker.heartbeat', params);
-    return this.#host.heartbeats.send({
+    const answer = this.#host.heartbeats.send({
       params,
       heartbeatMs: this.#heartbeatMs,
       isConnected: () => !this.#closed,
     });
+    if (fields.urgent) this.#host.heartbeats.flush();
+    return answer;
   }
 
   async #shutdown({ step, incarnation, timeoutMs }: Request<'shutdown'>): Promise<BrokerAnswers['shutdown']> {

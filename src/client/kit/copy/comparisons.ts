@@ -14,6 +14,8 @@ export interface FollowRequest extends Digests {
   readonly start?: number | undefined;
   /** Set if the copy wants the message `compared`. */
   readonly uncompared?: true;
+  /** Whether the copy answers the message `probe`. */
+  readonly answersProbes?: boolean;
   /** The shared connection at which senders queue. Without one, records are sent at once. */
   readonly link?: Link;
   readonly send: SendToCopy;

@@ -53,6 +53,7 @@ export interface Leader extends ThrottleOptions {
  */
 export class Follower {
   readonly incarnation: number;
+  readonly #answersProbes: boolean;
   readonly #broker: string;
   readonly #leader: Leader;
   readonly #throttle: Throttle;
@@ -98,6 +99,7 @@ export class Follower {
     this.#link = link;
     this.#expiry = new ResettableTimer(leader.clock);
     this.incarnation = incarnation;
+    this.#answersProbes = request.answersProbes === true;
     this.#broker = broker;
     this.#leader = leader;
     this.#send = send;
@@ -210,6 +212,14 @@ export class Follower {
     this.#toldAcknowledged = end;
     const { shard, epoch } = this.#leader.currentRow();
     this.#send?.({ type: 'acknowledged', shard, epoch, end });
+  }
+
+  /** Asks the copy whether it still follows this epoch. Returns `false` if it cannot be asked. */
+  probe(round: number): boolean {
+    if (this.#send === null || !this.#answersProbes) return false;
+    const { shard, epoch } = this.#leader.currentRow();
+    this.#send({ type: 'probe', shard, epoch, round });
+    return true;
   }
 
   readonly sendNext = (): void => {

@@ -41,6 +41,17 @@ export const RECORDS_PER_MESSAGE = 8_000;
 /** The most bytes of records in one message. The rest of the frame is for its other fields. */
 export const RECORD_BYTES_PER_MESSAGE = MAX_COPY_FRAME_BYTES - 64 * 1024;
 
+/** Both ends send this twice a second, so that silence means more than a quiet shard or a slow disk. */
+export interface Alive {
+  readonly type: 'alive';
+}
+
+interface Probe {
+  readonly shard: string;
+  readonly epoch: number;
+  readonly round: number;
+}
+
 /** From the follower to the leader. */
 export type FollowMessage =
   | {
@@ -53,7 +64,12 @@ export type FollowMessage =
       /** Without these two, a leader of release 0.10.0 sends neither lists nor the message `acknowledged`. */
       readonly lists?: true;
       readonly acknowledged?: true;
+      /** The follower understands `alive` and `probe`. It sends `alive` only once the leader has. */
+      readonly probes?: true;
     }
+  | Alive
+  /** The answer to `probe`: the copy still follows that epoch. */
+  | ({ readonly type: 'probed' } & Probe)
   /** Asks for all records from `end` on. `lastEpoch` is the epoch of the record before `end`; 0 if there is none. */
   | ({
       readonly type: 'follow';
@@ -74,7 +90,7 @@ export type FollowMessage =
   /** With `isFull`, the copy cannot store the records that it was sent. */
   | { readonly type: 'unfollow'; readonly shard: string; readonly isFull?: true };
 
-/** From the leader to the follower. */
+/** From the leader to the follower, about one shard. */
 export type LeadMessage =
   | {
       readonly type: 'records';
@@ -106,6 +122,8 @@ export type LeadMessage =
       /** Set if the follower's log comes from another history. The follower then sets its whole log aside. */
       readonly differs?: true;
     } & Digests)
+  /** Asks whether the copy still follows that epoch, before the leader answers reads. */
+  | ({ readonly type: 'probe' } & Probe)
   /** The follower, which asked as `uncompared`, has every record of the leader that may be acknowledged. */
   | { readonly type: 'compared'; readonly shard: string; readonly epoch: number }
   /** The broker does not lead the shard at that epoch: the follower asks again later. */

@@ -4,11 +4,13 @@ import type { Connection, Net } from '../../../platform/net/net.ts';
 import { unawaited } from '../../../platform/unawaited.ts';
 import { Backoff } from '../../../platform/backoff.ts';
 import { CLOSE } from '../../../platform/net/close-codes.ts';
+import { LeaderWatch } from './leader-watch.ts';
 import { Outbox } from './outbox.ts';
 import {
   COPY_PATH,
   COPY_SUBPROTOCOL,
   MAX_COPY_FRAME_BYTES,
+  type Alive,
   type FollowMessage,
   type LeadMessage,
 } from './protocol.ts';
@@ -60,6 +62,8 @@ export interface CopySinkOptions {
   readonly freeing?: (() => Promise<void> | null) | undefined;
   /** Called when the connection is lost, and whenever it cannot be opened. */
   readonly onTrouble?: () => void;
+  /** Called when `hasLostLeader` has changed. */
+  readonly onLostChange?: () => void;
   /** Called when the leader has acknowledged the records of a log below `end`. */
   readonly onAcknowledged?: (log: ShardLog, end: number) => void;
 }
@@ -79,6 +83,7 @@ interface Followed {
 export class CopySink {
   readonly #options: CopySinkOptions;
   readonly #followed = new Map<string, Followed>();
+  readonly #watch: LeaderWatch;
   #connection: Connection | null = null;
   #outbox: Outbox | null = null;
   #timer: Timer | null = null;
@@ -87,6 +92,7 @@ export class CopySink {
 
   constructor(options: CopySinkOptions) {
     this.#options = options;
+    this.#watch = new LeaderWatch(options.clock, () => options.onLostChange?.());
     unawaited(this.#dial());
   }
 
@@ -100,6 +106,11 @@ export class CopySink {
 
   get isIdle(): boolean {
     return this.#followed.size === 0;
+  }
+
+  /** Whether the connection has closed, or the leader has fallen silent on it. */
+  get hasLostLeader(): boolean {
+    return this.#watch.isLost;
   }
 
   /** Copies the shard from its leader at that epoch. */
@@ -121,6 +132,8 @@ export class CopySink {
 
   close(): void {
     this.#closed = true;
+    this.#watch.close();
+    this.#outbox?.close();
     const { clock } = this.#options;
     if (this.#timer !== null) clock.clearTimeout(this.#timer);
     for (const timer of this.#retries) clock.clearTimeout(timer);
@@ -153,6 +166,7 @@ export class CopySink {
     connection.onClose = () => {
       if (this.#connection !== connection) return;
       this.#connection = null;
+      this.#outbox?.close();
       this.#scheduleDial();
     };
     this.#send({
@@ -163,12 +177,14 @@ export class CopySink {
       to: leader,
       lists: true,
       acknowledged: true,
+      probes: true,
     });
     for (const [shard, { epoch }] of this.#followed) this.#ask(shard, epoch);
   }
 
   #scheduleDial(): void {
     if (this.#closed || this.#timer !== null) return;
+    this.#watch.lose();
     this.#options.onTrouble?.();
     this.#timer = this.#options.clock.setTimeout(() => unawaited(this.#dial()), RETRY_MS);
   }
@@ -211,14 +227,19 @@ export class CopySink {
   }
 
   #take(connection: Connection, frame: string | Uint8Array): void {
-    let messages: LeadMessage[];
+    let messages: (LeadMessage | Alive)[];
     try {
       messages = [codec.decode(frame)].flat().map(readLead);
     } catch {
       connection.terminate();
       return;
     }
-    for (const message of messages) this.#route(connection, message);
+    const isCurrent = this.#connection === connection;
+    if (isCurrent) this.#watch.heard();
+    for (const message of messages) {
+      if (message.type !== 'alive') this.#route(connection, message);
+      else if (isCurrent) this.#outbox?.keepAlive();
+    }
   }
 
   #route(connection: Connection, message: LeadMessage): void {
@@ -265,6 +286,9 @@ export class CopySink {
         if (await hasOtherRecords(log, message)) return this.#ask(shard, epoch, message.to);
         await this.#options.cut(log, message, () => !this.#closed && this.#followed.get(shard) === followed);
         this.#ask(shard, epoch);
+        return;
+      case 'probe':
+        this.#send({ ...message, type: 'probed' });
         return;
       case 'compared':
         this.#options.uncompared?.compared(shard);
@@ -317,13 +341,15 @@ async function hasOtherRecords(log: ShardLog, cut: Cut): Promise<boolean> {
 }
 
 /** Validates a message from the leader, as far as this file uses its fields. Throws if one is wrong. */
-function readLead(message: unknown): LeadMessage {
+function readLead(message: unknown): LeadMessage | Alive {
   const m = (typeof message === 'object' && message !== null ? message : {}) as Record<string, unknown>;
+  if (m['type'] === 'alive') return { type: 'alive' };
   const fits =
     typeof m['shard'] === 'string' &&
     isCount(m['epoch']) &&
     (m['type'] === 'refused' ||
       m['type'] === 'compared' ||
+      (m['type'] === 'probe' && isCount(m['round'])) ||
       (m['type'] === 'acknowledged' && isCount(m['end'])) ||
       (m['type'] === 'truncate' && isCount(m['to']) && isCount(m['beginAt'] ?? 0)) ||
       (m['type'] === 'records' &&

@@ -5,6 +5,7 @@ import { CLOSE } from '../../../platform/net/close-codes.ts';
 import { Link } from './link.ts';
 import { Outbox } from './outbox.ts';
 import type { FollowMessage } from './protocol.ts';
+import type { GoneFollowers } from '../gone-followers.ts';
 import type { LedShard } from '../led-shard.ts';
 
 const codec = brokerCodec(MSGPACK_SUBPROTOCOL);
@@ -24,6 +25,7 @@ export interface CopySourceHost {
   incarnationOf(broker: string): number;
   /** Returns why the other end of a connection may not copy as this broker, or `null`. */
   whyNotFrom?(connection: Connection, broker: string): string | null;
+  followers?(): Pick<GoneFollowers, 'heard' | 'lost'> | undefined;
   ended(source: CopySource): void;
 }
 
@@ -36,6 +38,7 @@ export class CopySource {
   readonly #following = new Set<string>();
   #broker: string | null = null;
   #incarnation = 0;
+  #answersProbes = false;
   #isEnded = false;
 
   constructor(host: CopySourceHost, connection: Connection) {
@@ -64,6 +67,7 @@ export class CopySource {
       return;
     }
     for (const message of messages) if (!this.#isEnded) this.#handle(message);
+    if (this.#broker !== null && !this.#isEnded) this.#host.followers?.()?.heard(this.#broker);
   }
 
   #handle(message: FollowMessage): void {
@@ -79,6 +83,7 @@ export class CopySource {
     // The follower may have registered again since its hello. The process on this connection is then
     // outdated, and may have an older store.
     if (this.#isReplaced(broker, this.#incarnation)) return;
+    if (message.type === 'alive') return;
     const { shard } = message;
     const led = this.#host.led(shard);
     switch (message.type) {
@@ -94,10 +99,14 @@ export class CopySource {
           incarnation: this.#incarnation,
           send: this.#outbox.send,
           link: this.#link,
+          answersProbes: this.#answersProbes,
         });
         return;
       case 'ack':
         if (led?.epoch === message.epoch) led.acknowledge(broker, this.#incarnation, message.end);
+        return;
+      case 'probed':
+        if (led?.epoch === message.epoch) led.rounds.answered(broker, message.round);
         return;
       case 'unfollow':
         this.#following.delete(shard);
@@ -110,6 +119,7 @@ export class CopySource {
     clusterId,
     broker,
     incarnation,
+    probes,
     to = this.#host.self,
   }: Extract<FollowMessage, { type: 'hello' }>): void {
     const refusal = this.#host.whyNotFrom?.(this.#connection, broker) ?? null;
@@ -121,6 +131,8 @@ export class CopySource {
     else if (!this.#isReplaced(broker, incarnation)) {
       this.#broker = broker;
       this.#incarnation = incarnation;
+      this.#answersProbes = probes === true;
+      if (this.#answersProbes) this.#outbox.keepAlive();
     }
   }
 
@@ -136,7 +148,9 @@ export class CopySource {
 
   #ended(): void {
     this.#isEnded = true;
-    if (this.#broker !== null) {
+    this.#outbox.close();
+    if (this.#broker !== null && this.#following.size > 0) {
+      this.#host.followers?.()?.lost(this.#broker);
       for (const shard of this.#following) this.#host.led(shard)?.detach(this.#broker, this.#outbox.send);
     }
     this.#following.clear();
@@ -159,6 +173,8 @@ function readFollow(message: unknown): FollowMessage {
       (m['start'] === undefined || (count('start') && Number(m['start']) <= Number(m['end']))) &&
       ['digest', 'tail'].every((key) => m[key] === undefined || text(key))) ||
     (m['type'] === 'ack' && text('shard') && count('epoch') && count('end')) ||
+    (m['type'] === 'probed' && text('shard') && count('epoch') && count('round')) ||
+    m['type'] === 'alive' ||
     (m['type'] === 'unfollow' && text('shard'));
   if (!fits) throw new Error('malformed message: expected hello, follow, ack or unfollow');
   return message as FollowMessage;
