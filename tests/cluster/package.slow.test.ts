@@ -102,9 +102,9 @@ describe('one part of the package', () => {
   it.each([
     ['evenkeel/raft', []],
     ['evenkeel/placement', []],
-    ['evenkeel/client', ['msgpackr', 'ws']],
-    ['evenkeel/postgres', ['msgpackr', 'ws']],
-    ['evenkeel/cluster-file', ['msgpackr', 'zod']],
+    ['evenkeel/client', ['js-yaml', 'msgpackr', 'ws']],
+    ['evenkeel/postgres', ['js-yaml', 'msgpackr', 'ws']],
+    ['evenkeel/cluster-file', ['js-yaml', 'msgpackr', 'zod']],
   ])('%s runs with %j installed and nothing else', (part, packages) => {
     const alone = installed(join(directory, part.replace('/', '-')), packed, packages);
     const script = `console.log(Object.keys(await import('${part}')).length > 0)`;
