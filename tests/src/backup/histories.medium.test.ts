@@ -111,18 +111,20 @@ it('the leader of a new cluster takes up its duties only once epochs come from t
   expect(hasFeature(w.leader(lives)!.running.node.state, 'clockEpochs')).toBe(true);
 });
 
-it('a broker keeps what it has acknowledged from a leader whose directory has gone back unnoticed', async () => {
-  const w = await World.with(['b1', 'b2']);
-  const [full, other] = [w.row.leader, w.row.replicas.find((id) => id !== w.row.leader)!];
-  const snapshot = w.disk(other).copy();
+it('a broker keeps what it has acknowledged from two copies that have gone back together', async () => {
+  const w = await World.with(['b1', 'b2', 'b3']);
+  const full = w.row.leader;
+  const snapshots = w.row.replicas.filter((id) => id !== full).map((id) => [id, w.disk(id).copy()] as const);
   await w.append();
   await w.advance(3_000);
-  await w.stopBrokers(full, other);
-  w.disk(other).restore(snapshot);
-  w.startBroker(other);
-  await w.until('a failover', () => w.row.leader === other && w.row.inSync.length === 1, 60_000);
+  await w.stopBrokers('b1', 'b2', 'b3');
+  for (const [id, snapshot] of snapshots) {
+    w.disk(id).restore(snapshot);
+    w.startBroker(id);
+  }
+  await w.until('a failover', () => w.row.leader !== full && w.row.state === 'active', 60_000);
   w.startBroker(full);
-  await w.until('two copies in sync', () => w.row.inSync.length === 2);
+  await w.until('three copies in sync', () => w.row.inSync.length === 3);
   await w.advance(3_000);
   expect((await w.findings())['kept']).toContain(`${full} keeps 1 copy with 2 records`);
   expect(await w.keptOn(full)).toEqual(w.acknowledged.get(SHARD));
