@@ -13,7 +13,7 @@ concurrency: release
 jobs:
   # The only job that runs the code of dependencies. It can write nowhere.
   pack:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 150
     permissions:
       contents: read
@@ -27,6 +27,7 @@ jobs:
         with:
           node-version: 24
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends tmux zsh fish prometheus python3-websockets postgresql pgbouncer
+      # From Ubuntu 26.04 on, this package is called qemu-user-binfmt.
       - name: Let Docker build and run the image for linux/arm64
         run: sudo apt-get install -y --no-install-recommends qemu-user-static
       - run: bash .ci/run
@@ -40,7 +41,7 @@ jobs:
 
   npm:
     needs: pack
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
       contents: read
@@ -62,7 +63,7 @@ jobs:
 
   containers:
     needs: npm
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
       contents: read
@@ -89,7 +90,7 @@ jobs:
   # The site tells readers to install by name, so it waits until that works.
   site:
     needs: containers
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
       pages: write
@@ -110,7 +111,7 @@ jobs:
 
   notes:
     needs: containers
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
       contents: write

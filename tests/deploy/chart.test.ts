@@ -1,12 +1,12 @@
 // What the chart makes of its values. These need Helm, but no cluster.
 import { X509Certificate } from 'node:crypto';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { temporaryDirectory } from '../support/data-directories.ts';
 import type { Resource } from './kubernetes/control-plane.ts';
-import { runTool } from './tools.ts';
+import { ROOT, runTool } from './tools.ts';
 
 /** Renders the chart. Helm reads a file's numbers as floats, as it does those of `--reuse-values`. */
 function render(values: object, release = 'evenkeel'): string {
@@ -31,6 +31,7 @@ it.each([20261226, 0, '1.10', '1@sha256:0a1b'])('the image has the tag %j as it 
 it.each([
   [{ image: { repository: 'registry:5000/evenkeel:1' } }, 'give the tag as image.tag'],
   [{ image: { repository: 'evenkeel', tag: 'sha256:0a1b' } }, 'TAG@sha256:DIGEST'],
+  [{ tls: { source: 'cert-manager', certManager: { issuerRef: { name: 'ours' } } } }, 'set tls.caSecret'],
   [{ storage: { size: 10 } }, 'such as 10Gi'],
   [{ storage: { size: '10GB' } }, 'such as 10Gi'],
   [{ storage: { size: '1.2.3Gi' } }, 'such as 10Gi'],
@@ -183,4 +184,33 @@ it('alerts have the namespace, and fire only for this cluster and for a backup j
   writeFileSync(join(path, 'rules.json'), JSON.stringify(spec));
   writeFileSync(join(path, 'tests.json'), JSON.stringify({ rule_files: ['rules.json'], tests }));
   expect(runTool('promtool', ['test', 'rules', join(path, 'tests.json')])).toContain('SUCCESS');
+});
+
+function expectSpreadOverMachines({ spec: { template } }: Resource): void {
+  const terms = template.spec.affinity.podAntiAffinity.preferredDuringSchedulingIgnoredDuringExecution;
+  const { topologyKey, labelSelector } = terms.at(-1).podAffinityTerm;
+  expect(topologyKey).toBe('kubernetes.io/hostname');
+  expect(template.metadata.labels).toMatchObject(labelSelector.matchLabels);
+}
+
+it('the nodes avoid each other on machines without a zone label, beside any affinity of the user', () => {
+  expectSpreadOverMachines(find(render({}), 'StatefulSet', 'evenkeel'));
+  expectSpreadOverMachines(find(render({ affinity: null }), 'StatefulSet', 'evenkeel'));
+  const own = { weight: 1, podAffinityTerm: { topologyKey: 'rack' } };
+  const podAntiAffinity = { preferredDuringSchedulingIgnoredDuringExecution: [own] };
+  const nodes = find(render({ affinity: { nodeAffinity: {}, podAntiAffinity } }), 'StatefulSet', 'evenkeel');
+  expectSpreadOverMachines(nodes);
+  expect(nodes.spec.template.spec.affinity).toMatchObject({
+    nodeAffinity: {},
+    podAntiAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [own, {}] },
+  });
+});
+
+it.each([
+  ['brokers', 'StatefulSet', 'broker'],
+  ['workers', 'Deployment', 'carts'],
+])('the pods of %s.yaml avoid each other on machines without a zone label', (file, kind, name) => {
+  expectSpreadOverMachines(
+    find(readFileSync(join(ROOT, `deploy/kubernetes/${file}.yaml`), 'utf8'), kind, name),
+  );
 });

@@ -25,3 +25,9 @@ it('the base image has the security fixes of Node 24.17', () => {
   const [, minor] = /^ARG BASE=node:24\.(\d+)/m.exec(readFileSync(join(ROOT, 'Dockerfile'), 'utf8')) ?? [];
   expect(Number(minor)).toBeGreaterThanOrEqual(17);
 });
+
+it.each(['ci', 'nightly', 'release'])('all jobs of %s run on the image whose packages they name', (name) => {
+  const { jobs } = parse(readFileSync(join(ROOT, `.github/workflows/${name}.yml`), 'utf8'));
+  const runners = Object.values<Record<string, unknown>>(jobs).map((job) => job['runs-on']);
+  expect(new Set(runners)).toEqual(new Set(['ubuntu-24.04']));
+});

@@ -37,7 +37,7 @@ tls:
   source: helm
   # Further DNS names or IPv4 addresses by which clients reach the nodes, such as a load balancer's.
   hosts: []
-  # A secret whose ca.crt the nodes trust instead of the one in POD-tls. Set it if the issuer is an intermediate CA.
+  # A secret whose ca.crt the nodes trust instead of the one in POD-tls. certManager.issuerRef needs it.
   caSecret: ''
   certManager:
     # A CA issuer for evenkeel alone, as { name, kind }. By default the chart makes one.

@@ -23,6 +23,9 @@
 {{- if and (or .Values.backup.enabled (.Values.restore).step) (not .Values.backup.claimName) }}
   {{- fail "backup.claimName is missing: name the PersistentVolumeClaim that takes the backups" }}
 {{- end }}
+{{- if and (eq .Values.tls.source "cert-manager") .Values.tls.certManager.issuerRef (not .Values.tls.caSecret) }}
+  {{- fail "cert-manager would make the nodes trust the root above your issuer, so every CA below that root could name admins: set tls.caSecret to a secret whose ca.crt is the issuer's own certificate" }}
+{{- end }}
 {{- with .Values.monitoring }}
   {{- if and .serviceMonitor (not .tokenSecret) (not .openMetrics) }}
     {{- fail "Prometheus may not read /metrics: set monitoring.tokenSecret, or monitoring.openMetrics=true" }}

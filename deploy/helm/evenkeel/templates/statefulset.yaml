@@ -42,9 +42,13 @@ spec:
       {{- end }}
     spec:
       {{- include "evenkeel.podSettings" . | nindent 6 }}
-      {{- with .Values.affinity }}
-      affinity: {{- toYaml . | nindent 8 }}
-      {{- end }}
+      {{- /* The scheduler ignores all soft spread constraints on a machine without a zone label, but not this rule. */}}
+      {{- $affinity := deepCopy (.Values.affinity | default dict) }}
+      {{- $apart := $affinity.podAntiAffinity | default dict }}
+      {{- $preferred := "preferredDuringSchedulingIgnoredDuringExecution" }}
+      {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (include "evenkeel.nodeLabels" . | fromYaml)) }}
+      {{- $_ := set $apart $preferred (append (get $apart $preferred | default list) (dict "weight" 100 "podAffinityTerm" $term)) }}
+      affinity: {{- set $affinity "podAntiAffinity" $apart | toYaml | nindent 8 }}
       {{- with .Values.priorityClassName }}
       priorityClassName: {{ quote . }}
       {{- end }}
