@@ -8,6 +8,8 @@ export function isError(thrown: unknown): thrown is Error {
 
 /** Returns the message of a thrown value, which need not be an `Error`. */
 export function messageOf(thrown: unknown): string {
+  // If all addresses of a name fail, Node gives an error without a message, which has one error for each address.
+  if (thrown instanceof AggregateError && thrown.message === '') return thrown.errors.map(textOf).join(', ');
   return isError(thrown) ? thrown.message : String(thrown);
 }
 

@@ -8,6 +8,8 @@ const PROBE_EVERY_MS = 2_000;
 const PROBE_DEADLINE_MS = 3_000;
 /** A subprotocol may contain no others, and no token or JWT does. */
 const TOKEN_CHARACTERS = /^[\w.~+-]+$/;
+/** A node takes 16 KiB of headers, of which the browser needs some. A browser does not tell why an upgrade has failed. */
+const MAX_TOKEN_CHARS = 15 * 1024;
 
 export type Identity = AdminResult<'security.whoami'>;
 
@@ -78,6 +80,10 @@ export function connect(token: string | null): void {
     signOut({
       refusal: 'a token has only letters, digits and . _ ~ + -, so paste it without quotes or other words',
     });
+    return;
+  }
+  if (token !== null && token.length > MAX_TOKEN_CHARS) {
+    signOut({ refusal: 'it is too large, so have the issuer leave out claims, such as groups' });
     return;
   }
   session.set({ ...session.value, link: 'connecting', refusal: null });

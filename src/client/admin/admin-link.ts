@@ -7,6 +7,7 @@ import { messageOf } from '../../platform/thrown.ts';
 
 /** The largest answer that the client accepts, bytes: the export of a full state. */
 const MAX_ANSWER_BYTES = 512 * 1024 * 1024;
+const HEADERS_TOO_LARGE = 431;
 
 /** A message that a node sends to a watch: `watch.changes`, `watch.snapshot`, `watch.resync` or `watch.progress`. */
 export interface Notification {
@@ -42,7 +43,7 @@ export class RpcLink {
     connection.onClose = (code, reason) => this.#lose(`${code}${reason === '' ? '' : ` ${reason}`}`);
   }
 
-  /** Connects to one node. Rejects with `unreachable`. */
+  /** Connects to one node. Rejects with `unreachable`, or with `unauthenticated` if the token is too large. */
   static async open(
     net: Net,
     clock: Clock,
@@ -55,6 +56,14 @@ export class RpcLink {
       const options = { path: '/rpc', maxPayloadBytes: MAX_ANSWER_BYTES, timeoutMs, ...login };
       return new RpcLink(endpoint, await net.connect(endpoint, options), clock);
     } catch (error) {
+      if (
+        error instanceof EvenkeelError &&
+        error.data['status'] === HEADERS_TOO_LARGE &&
+        token !== undefined
+      ) {
+        const message = `the token has ${token.length} characters, which is too large for ${endpoint}: have the issuer leave out claims, such as groups`;
+        throw new EvenkeelError('unauthenticated', message);
+      }
       if (error instanceof EvenkeelError && error.code === 'unreachable') throw error;
       const why = messageOf(error);
       throw new EvenkeelError('unreachable', `cannot connect to ${endpoint}: ${why}`);

@@ -6,6 +6,7 @@ import { describeCertificate } from './handshake.ts';
 import type { ConnectOptions, Connection, DialTls } from './net.ts';
 import { CLIENT_CERTIFICATE, reasonOf } from './refusal.ts';
 import { createSharedLookup } from './shared-lookup.ts';
+import { messageOf } from '../thrown.ts';
 import { certificateProblem, contextOf } from '../tls/tls.ts';
 import { WebSocket } from './ws.ts';
 import { WebSocketConnection } from './ws-connection.ts';
@@ -80,5 +81,5 @@ function explainFailure(error: NodeJS.ErrnoException): Failure {
   // OpenSSL reports these errors when the server answers a TLS handshake with plain HTTP.
   if (/wrong version number|packet length too long/.test(error.message))
     return { why: 'it does not use TLS', handshake: 'plain' };
-  return { why: error.message, ...(error.code !== undefined && { cause: error.code }) };
+  return { why: messageOf(error), ...(error.code !== undefined && { cause: error.code }) };
 }

@@ -34,7 +34,16 @@ export function withTls(net: Net, keys: TlsKeys | (() => TlsKeys), serverName?: 
 
 /** The settings of both ends. Sessions are not resumed: that would skip the check of a certificate. */
 function contextOptions({ ca, cert, key }: TlsKeys): SecureContextOptions {
-  return { ca, cert, key, minVersion: 'TLSv1.3', secureOptions: constants.SSL_OP_NO_TICKET };
+  const pem = { ca: ca && withMarkersApart(ca), cert: cert && withMarkersApart(cert), key };
+  return { ...pem, minVersion: 'TLSv1.3', secureOptions: constants.SSL_OP_NO_TICKET };
+}
+
+/**
+ * Puts each PEM marker on a line of its own, as OpenSSL needs it. A bundle is often made by appending to a file that
+ * lacks its last line break.
+ */
+function withMarkersApart(bundle: string): string {
+  return bundle.replace(/-----BEGIN /g, '\n$&').replace(/-----END [A-Z ]+-----/g, '$&\n');
 }
 
 /** The settings of a listener. It asks for a certificate, and leaves it to its owner to act on OpenSSL's verdict. */

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { RpcLink } from '../../../../src/client/admin/admin-link.ts';
+import { EvenkeelError } from '../../../../src/errors.ts';
 import type { Connection, Net } from '../../../../src/platform/net/net.ts';
 import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 import { outcomeOf } from '../../../support/fakes/scripted-net.ts';
@@ -106,4 +107,19 @@ it('a message that is not valid JSON ends the link and fails its requests', asyn
   socket.onMessage('{');
   await clock.settle();
   expect([link.lost, waiting.now]).toMatchObject([true, { code: 'unreachable' }]);
+});
+
+it('a node that refuses the size of the headers is not called unreachable, and the error names the token', async () => {
+  const refuse = () => Promise.reject(new EvenkeelError('unreachable', 'refused', { status: 431 }));
+  const opened = RpcLink.open(
+    { connect: refuse, listen: refuse },
+    new VirtualClock(),
+    'n1:1',
+    1_000,
+    'a.b.c',
+  );
+  await expect(opened).rejects.toMatchObject({
+    code: 'unauthenticated',
+    message: expect.stringContaining('the token has 5 characters, which is too large'),
+  });
 });

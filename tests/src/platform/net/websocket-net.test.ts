@@ -1,5 +1,6 @@
+import dns from 'node:dns';
 import { createConnection, createServer } from 'node:net';
-import { afterEach, expect, test, vi } from 'vitest';
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { createWebSocketNet } from '../../../../src/platform/net/websocket-net.ts';
 import type { Connection, Listener, ListenOptions } from '../../../../src/platform/net/net.ts';
@@ -253,4 +254,20 @@ test('an accepted connection tells the address and the headers of its client', a
   const headers = { authorization: 'Bearer 123' };
   (await dial(address, { headers })).terminate();
   expect(accepted[0]?.handshake).toMatchObject({ host: '127.0.0.1', headers, certificate: null });
+});
+
+test('a dial gives the reason for each address of a name', async () => {
+  const [, port] = (await listen({})).split(':');
+  await listeners.pop()?.close();
+  const addresses = [
+    { address: '::1', family: 6 },
+    { address: '127.0.0.1', family: 4 },
+  ];
+  const lookup = vi
+    .spyOn(dns, 'lookup')
+    .mockImplementation((_host, _options, reply) => reply(null, addresses));
+  onTestFinished(() => lookup.mockRestore());
+  await expect(dial(`two.test:${port}`)).rejects.toThrow(
+    /echo: connect E\w+ ::1.*, connect ECONNREFUSED 127/,
+  );
 });

@@ -113,3 +113,9 @@ test('an intermediate vouches for no client once it has expired, or if it is onl
     );
   }
 });
+
+test.each(['', '# the next one\n'])('files that were joined by %j and no line break work', async (joint) => {
+  const ca = root.cert.trimEnd() + joint + (await authority('new')).cert;
+  const keys = { ...own, ca, cert: own.cert.replace(/\n+(?=-----BEGIN)/, joint) };
+  expect(await connect(keys, keys)).toBe('connected');
+});
