@@ -160,7 +160,8 @@ async function build(options: NodeOptions, clocks: WallClocks, stoppers: Stopper
   const listeners = await prepareListeners(options);
   stoppers.add(() => listeners.keys?.stop());
   const syncs = new SyncTimes(clock);
-  const access = await prepareAccess(config.access ?? OPEN_ACCESS, options);
+  const onStop = (step: () => void): void => stoppers.add(step);
+  const access = await prepareAccess(config.access ?? OPEN_ACCESS, { clock, disk, logger, onStop });
   stoppers.add(() => access.auditSink?.close());
   const { dataDir } = config;
   const directory = await openDataDirectory({

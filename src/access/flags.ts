@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { MAX_STATE_BYTES } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import { parseBytes } from '../platform/text/byte-sizes.ts';
+import { DISCOVERY_PATH, isSafeUrl } from './jwt-keys.ts';
 import { parseRoleMap } from './jwt-roles.ts';
 import { AUTH_MODES, OPEN_ACCESS, type AccessConfig, type JwtConfig } from './options.ts';
 
@@ -18,7 +19,12 @@ export const ACCESS_FLAGS: readonly (readonly [string, string | null, string, st
   ['admin-verifier-file', 'path', 'the hash of the first admin token, from `security init`', ''],
   ['jwt-issuer', 'name', 'accept JWTs with this iss', ''],
   ['jwt-audience', 'name', 'the aud that JWTs must have', ''],
-  ['jwt-keys', 'path-or-url', "the issuer's JSON Web Key Set", ''],
+  [
+    'jwt-keys',
+    'path-or-url',
+    "the issuer's JSON Web Key Set; by default the one that the issuer publishes",
+    '',
+  ],
   ['jwt-roles-claim', 'name', 'the claim with the roles', 'roles'],
   ['jwt-role-map', 'list', 'roles for JWTs by the value of a claim: claim=value=role,...', ''],
   ['open-metrics', null, 'serve /metrics without credentials', null],
@@ -54,7 +60,10 @@ export const accessFlags = z.object({
   jwtAudience: z.string(),
   jwtKeys: z
     .string()
-    .refine(isSafeSource, 'it must be a file, or a URL with https (http only on loopback) and no password'),
+    .refine(
+      (text) => !text.includes('://') || isSafeUrl(text),
+      'it must be a file, or a URL with https (http only on loopback) and no password',
+    ),
   jwtRolesClaim: z.string().min(1, 'it must name a claim'),
   jwtRoleMap: z.string().transform((text, context) => {
     const rules = parseRoleMap(text);
@@ -103,20 +112,12 @@ function jwtOf({
   jwtRolesClaim,
   jwtRoleMap: roleMap,
 }: AccessFlags): JwtConfig | null {
-  const given = [issuer, audience, keys].filter((text) => text !== '').length;
-  if (given === 0 && roleMap.length === 0) return null;
-  if (given === 3) return { issuer, audience, keys, rolesClaim: jwtRolesClaim, roleMap };
-  throw new EvenkeelError('invalid_argument', 'JWTs need all of --jwt-issuer, --jwt-audience and --jwt-keys');
-}
-
-/**
- * Whether the JWT keys come from a file, an HTTPS URL or a loopback address. An attacker who can change the
- * keys in transit could sign any role.
- */
-function isSafeSource(text: string): boolean {
-  if (!text.includes('://')) return true;
-  if (!URL.canParse(text)) return false;
-  const { protocol, hostname, password } = new URL(text);
-  const isLoopback = ['localhost', '127.0.0.1', '[::1]'].includes(hostname);
-  return password === '' && (protocol === 'https:' || (protocol === 'http:' && isLoopback));
+  if (issuer + audience + keys === '' && roleMap.length === 0) return null;
+  const source = keys || (isSafeUrl(issuer) ? issuer.replace(/\/$/, '') + DISCOVERY_PATH : '');
+  if (![issuer, audience, source].includes(''))
+    return { issuer, audience, keys: source, rolesClaim: jwtRolesClaim, roleMap };
+  throw new EvenkeelError(
+    'invalid_argument',
+    'JWTs need all of --jwt-issuer, --jwt-audience and, unless the issuer is a URL with https, --jwt-keys',
+  );
 }

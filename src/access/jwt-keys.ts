@@ -5,6 +5,10 @@ import type { Disk } from '../platform/disk/disk.ts';
 import type { Logger } from '../platform/logging/logger.ts';
 import { decodeText } from '../platform/encoding/decode-text.ts';
 import { Backoff } from '../platform/backoff.ts';
+import { ResettableTimer } from '../platform/resettable-timer.ts';
+import { fieldOf } from '../platform/thrown.ts';
+import { unawaited } from '../platform/unawaited.ts';
+import { unauthenticated } from './principal.ts';
 
 /** A file of keys is read again after this time, so that keys change without a restart. */
 export const KEY_FILE_MAX_AGE_MS = 10_000;
@@ -13,24 +17,33 @@ export const KEY_URL_MAX_AGE_MS = 10 * 60_000;
 const UNKNOWN_KEY_AGE_MS = 30_000;
 const FETCH_TIMEOUT_MS = 5_000;
 const BACKOFF = { firstMs: 1_000, maxMs: 30_000 };
+/** Where an issuer names the URL of its keys (OpenID Connect Discovery 1.0, section 4). */
+export const DISCOVERY_PATH = '/.well-known/openid-configuration';
 
 export interface Surroundings {
   readonly clock: Clock;
   readonly disk: Pick<Disk, 'readFile'>;
   readonly logger: Logger;
+  /** Registers a step for the node's stop. */
+  readonly onStop: (step: () => void) => void;
 }
 
 /** Throws if the text is not a JSON Web Key Set. */
 type ParseKeys = (text: string) => JWTVerifyGetKey;
 
 /**
- * The keys of a JWT issuer, from a file or a URL. While they cannot be read, the last good keys stay in use.
+ * The keys of a JWT issuer, from a file or a URL. They are read in the background, ahead of need. While they cannot be
+ * read, the last good keys stay in use.
  */
 export class IssuerKeys {
   readonly #source: string;
   readonly #isUrl: boolean;
   readonly #parse: ParseKeys;
   readonly #around: Surroundings;
+  readonly #maxAgeMs: number;
+  readonly #timer: ResettableTimer;
+  #download: AbortController | null = null;
+  #isStopped = false;
   #keys: JWTVerifyGetKey | null = null;
   #readAtMs = -Infinity;
   #reading: Promise<void> | null = null;
@@ -42,10 +55,12 @@ export class IssuerKeys {
     this.#isUrl = /^https?:\/\//i.test(source);
     this.#parse = parse;
     this.#around = around;
+    this.#maxAgeMs = this.#isUrl ? KEY_URL_MAX_AGE_MS : KEY_FILE_MAX_AGE_MS;
+    this.#timer = new ResettableTimer(around.clock);
   }
 
   /**
-   * Reads a key file at once, but a URL only at the first login, since a node must be able to start while the
+   * Reads a key file at once, but a URL in the background, since a node must be able to start while the
    * issuer is down.
    * @throws EvenkeelError `invalid_argument` if the file cannot be read
    */
@@ -57,6 +72,8 @@ export class IssuerKeys {
       const message = `--jwt-keys: ${source} is not a readable JSON Web Key Set: ${describeFailure(error)}`;
       throw new EvenkeelError('invalid_argument', message);
     }
+    around.onStop(() => keys.#stop());
+    keys.#keepFresh();
     return keys;
   }
 
@@ -65,19 +82,43 @@ export class IssuerKeys {
    * be reached.
    */
   async find(...jwt: Parameters<JWTVerifyGetKey>): Promise<Awaited<ReturnType<JWTVerifyGetKey>>> {
-    const refreshed = this.#refresh(this.#isUrl ? KEY_URL_MAX_AGE_MS : KEY_FILE_MAX_AGE_MS);
-    // A login waits for the refresh only if no outage is known, so that an issuer that is down does not delay
-    // logins.
-    if (this.#keys === null || this.#outage === null) await refreshed;
-    if (this.#keys === null) throw unavailable();
-    try {
-      return await this.#keys(...jwt);
-    } catch (error) {
-      if ((error as { code?: unknown }).code !== 'ERR_JWKS_NO_MATCHING_KEY') throw error;
-    }
-    await this.#refresh(UNKNOWN_KEY_AGE_MS);
+    // Timers are late after a pause of the machine, so a login also starts a read that is due.
+    unawaited(this.#refresh(this.#maxAgeMs));
+    const known = await this.#lookUp(...jwt);
+    if (known !== null) return known;
+    await this.#refresh(Math.min(this.#maxAgeMs, UNKNOWN_KEY_AGE_MS));
+    const found = await this.#lookUp(...jwt);
+    if (found !== null) return found;
     if (this.#outage !== null) throw unavailable();
-    return this.#keys(...jwt);
+    throw unauthenticated(
+      this.#isUrl
+        ? 'the JWT is not valid: the issuer does not list its key'
+        : "the key of the JWT is not in the file of --jwt-keys: if the issuer has rotated its keys, give the nodes the keys' URL",
+    );
+  }
+
+  async #lookUp(...jwt: Parameters<JWTVerifyGetKey>): Promise<Awaited<ReturnType<JWTVerifyGetKey>> | null> {
+    try {
+      return (await this.#keys?.(...jwt)) ?? null;
+    } catch (error) {
+      if (fieldOf(error, 'code') === 'ERR_JWKS_NO_MATCHING_KEY') return null;
+      throw error;
+    }
+  }
+
+  /** Starts a read if one is due, and otherwise waits until then. Each read calls this again when it ends. */
+  #keepFresh(): void {
+    if (this.#isStopped) return;
+    const dueAtMs = Math.max(this.#readAtMs + this.#maxAgeMs, this.#outage?.retryAtMs ?? -Infinity);
+    const waitMs = dueAtMs - this.#around.clock.now();
+    if (waitMs > 0) this.#timer.set(() => this.#keepFresh(), waitMs);
+    else unawaited(this.#refresh(0));
+  }
+
+  #stop(): void {
+    this.#isStopped = true;
+    this.#timer.clear();
+    this.#download?.abort();
   }
 
   /**
@@ -85,17 +126,21 @@ export class IssuerKeys {
    * rejects.
    */
   async #refresh(maxAgeMs: number): Promise<void> {
+    if (this.#isStopped) return;
     const nowMs = this.#around.clock.now();
     if (nowMs - this.#readAtMs < maxAgeMs || nowMs < (this.#outage?.retryAtMs ?? -Infinity)) return;
     this.#reading ??= this.#read()
       .catch((error: unknown) => this.#failed(describeFailure(error)))
-      .finally(() => (this.#reading = null));
+      .finally(() => {
+        this.#reading = null;
+        this.#keepFresh();
+      });
     await this.#reading;
   }
 
   async #read(): Promise<void> {
     const { clock, disk, logger } = this.#around;
-    const bytes = this.#isUrl ? await download(this.#source) : await disk.readFile(this.#source);
+    const bytes = this.#isUrl ? await this.#fetch() : await disk.readFile(this.#source);
     if (bytes === null) throw new Error('it does not exist');
     this.#keys = this.#parse(decodeText(bytes, 'it'));
     this.#readAtMs = clock.now();
@@ -103,7 +148,21 @@ export class IssuerKeys {
     this.#outage = null;
   }
 
+  async #fetch(): Promise<Uint8Array> {
+    const controller = (this.#download = new AbortController());
+    const get = (url: string): Promise<Uint8Array> => {
+      this.#timer.set(
+        () => controller.abort(new Error(`no answer within ${FETCH_TIMEOUT_MS} ms`)),
+        FETCH_TIMEOUT_MS,
+      );
+      return download(url, controller.signal);
+    };
+    const bytes = await get(this.#source);
+    return this.#source.endsWith(DISCOVERY_PATH) ? get(keysUrlIn(bytes)) : bytes;
+  }
+
   #failed(reason: string): void {
+    if (this.#isStopped) return;
     const { clock, logger } = this.#around;
     const effect = this.#keys === null ? 'logins by JWT fail' : 'keeping the last ones';
     if (reason !== this.#outage?.reason)
@@ -113,12 +172,26 @@ export class IssuerKeys {
   }
 }
 
-/** Downloads the key set. Redirects are not followed, since one could lead to a URL without TLS. */
-async function download(url: string): Promise<Uint8Array> {
+/** Whether a URL has TLS or is on loopback. An attacker who can change the keys in transit could sign any role. */
+export function isSafeUrl(text: string): boolean {
+  if (!URL.canParse(text)) return false;
+  const { protocol, hostname, password } = new URL(text);
+  const isLoopback = ['localhost', '127.0.0.1', '[::1]'].includes(hostname);
+  return password === '' && (protocol === 'https:' || (protocol === 'http:' && isLoopback));
+}
+
+function keysUrlIn(discovery: Uint8Array): string {
+  const url = fieldOf(JSON.parse(decodeText(discovery, 'it')), 'jwks_uri');
+  if (typeof url === 'string' && isSafeUrl(url)) return url;
+  throw new Error('its jwks_uri is not a URL with https: give --jwt-keys');
+}
+
+/** Downloads a document. Redirects are not followed, since one could lead to a URL without TLS. */
+async function download(url: string, signal: AbortSignal): Promise<Uint8Array> {
   const response = await fetch(url, {
     headers: { accept: 'application/json, application/jwk-set+json' },
     redirect: 'manual',
-    signal: AbortSignal.timeout(FETCH_TIMEOUT_MS),
+    signal,
   });
   if (response.status === 200) return new Uint8Array(await response.arrayBuffer());
   await response.body?.cancel();

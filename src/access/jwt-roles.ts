@@ -34,12 +34,8 @@ export function deriveRights(
   claims: Claims,
   { rolesClaim, roleMap = [] }: JwtConfig,
 ): Rights & { readonly sharedRole: string | null } {
-  const named = claimAt(claims, rolesClaim);
   const rules = roleMap.filter((rule) => matches(rule, claims));
-  const texts = [
-    ...(typeof named === 'string' ? named.split(' ') : textsOf(named)),
-    ...rules.map(({ role }) => filledIn(role, claims)),
-  ];
+  const texts = [...valuesOf(claims, rolesClaim), ...rules.map(({ role }) => filledIn(role, claims))];
   const roles = texts.filter(isRole);
   const role = OPERATOR_ROLES.findLast((each) => roles.includes(each)) ?? roles[0] ?? null;
   const limited = texts.flatMap((text) => parseRights(text)?.limited ?? []);
@@ -55,9 +51,16 @@ export function deriveRights(
 function matches({ claim, value }: RoleRule, claims: Claims): boolean {
   // An unverified email address matches no rule, since many issuers let a user enter any address.
   if (claim === 'email' && textsOf(claims['email_verified']).includes('false')) return false;
+  return valuesOf(claims, claim).includes(value);
+}
+
+/**
+ * Only scopes are separated by spaces (RFC 8693, 4.2). Issuers send a user's only role or group as a string, and its name
+ * may contain spaces.
+ */
+function valuesOf(claims: Claims, claim: string): string[] {
   const found = textsOf(claimAt(claims, claim));
-  const isScope = claim === 'scope' || claim === 'scp';
-  return (isScope ? found.flatMap((text) => text.split(' ')) : found).includes(value);
+  return claim === 'scope' || claim === 'scp' ? found.flatMap((text) => text.split(' ')) : found;
 }
 
 function filledIn(role: string, claims: Claims): string {

@@ -22,7 +22,7 @@ export interface AccessConfig {
 export interface JwtConfig {
   readonly issuer: string;
   readonly audience: string;
-  /** The file or URL of the issuer's JSON Web Key Set. */
+  /** The file or URL of the issuer's JSON Web Key Set, or the URL of its discovery document. */
   readonly keys: string;
   /** The name of the claim with the roles, or a path to it such as `realm_access.roles`. */
   readonly rolesClaim: string;

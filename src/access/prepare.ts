@@ -1,10 +1,9 @@
-import type { Clock } from '../platform/clock.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { Disk } from '../platform/disk/disk.ts';
-import type { Logger } from '../platform/logging/logger.ts';
 import { decodeText } from '../platform/encoding/decode-text.ts';
 import { unawaited } from '../platform/unawaited.ts';
 import type { GuardOptions } from './guard.ts';
+import type { Surroundings } from './jwt-keys.ts';
 import { createJwtVerifier } from './jwt.ts';
 import type { AccessConfig } from './options.ts';
 import { idOfVerifier } from './token.ts';
@@ -20,7 +19,7 @@ export type PreparedAccess = Pick<GuardOptions, 'config' | 'adminVerifier' | 've
  */
 export async function prepareAccess(
   config: AccessConfig,
-  around: { readonly clock: Clock; readonly disk: Disk; readonly logger: Logger },
+  around: Surroundings & { readonly disk: Disk },
 ): Promise<PreparedAccess> {
   const { adminVerifierFile, jwt, auditLog } = config;
   return {

@@ -20,11 +20,17 @@ it.each([
   [{ ...JWT, jwtRoleMap: 'ci=view' }, 'is not claim=value=role'],
   [{ ...JWT, jwtRoleMap: 'sub=a=veiw,sub=b=admin' }, '"veiw" is not a role'],
   [{ ...JWT, jwtAudience: '' }, 'need all of'],
+  [{ jwtIssuer: 'http://id.example', jwtAudience: 'a' }, '--jwt-keys'],
   [{ ...JWT, jwtKeys: 'http://id.example/keys' }, 'https'],
   [{ maxStateBytes: '401MiB' }, 'from 1MiB to 400MiB'],
   [{ maxRequestsPerSecond: '-1' }, '--max-requests-per-second'],
 ])('the options %j are refused', (flags, words) => {
   expect(() => readServeConfig({ ...BASE, ...flags }, {})).toThrow(words);
+});
+
+it('without --jwt-keys, a node asks the issuer where its keys are', () => {
+  const { access } = readServeConfig({ ...BASE, jwtIssuer: 'https://id.example/a/', jwtAudience: 'a' }, {});
+  expect(access?.jwt?.keys).toBe('https://id.example/a/.well-known/openid-configuration');
 });
 
 function nodes(): SecuredNodes {

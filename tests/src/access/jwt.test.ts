@@ -1,14 +1,16 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { SignJWT, UnsecuredJWT } from 'jose';
 import { expect, it, onTestFinished } from 'vitest';
-import { KEY_FILE_MAX_AGE_MS, KEY_URL_MAX_AGE_MS } from '../../../src/access/jwt-keys.ts';
+import { DISCOVERY_PATH, KEY_FILE_MAX_AGE_MS, KEY_URL_MAX_AGE_MS } from '../../../src/access/jwt-keys.ts';
 import { parseRoleMap } from '../../../src/access/jwt-roles.ts';
 import { createJwtVerifier, JWT_CLOCK_SKEW_MS } from '../../../src/access/jwt.ts';
-import { createSystemClock } from '../../../src/index.ts';
+import type { Clock } from '../../../src/platform/clock.ts';
 import { loggerInto } from '../../support/certificates.ts';
 import { createIssuer, ISSUED } from '../../support/fakes/issuer.ts';
+import { VirtualClock } from '../../support/fakes/virtual-clock.ts';
 
 const issuer = await createIssuer();
 const NOW = 1_000_000;
@@ -17,8 +19,9 @@ function verifier(
   change: object = {},
   file = { keys: issuer.keys, nowMs: 0 },
   logged: string[] = [],
+  clock: Clock = Object.assign(new VirtualClock(), { now: () => file.nowMs }),
 ): ReturnType<typeof createJwtVerifier> {
-  const clock = { ...createSystemClock(), now: () => file.nowMs, wallNow: () => NOW * 1_000 };
+  clock.wallNow = () => NOW * 1_000;
   const config = {
     issuer: ISSUED.iss,
     audience: ISSUED.aud,
@@ -30,6 +33,7 @@ function verifier(
     clock,
     disk: { readFile: async () => Buffer.from(file.keys) },
     logger: loggerInto(logged),
+    onStop: onTestFinished,
   });
 }
 
@@ -41,6 +45,10 @@ it.each([
   ['https://example.com/roles', { 'https://example.com/roles': ['view'] }, 'view'],
   ['access.ek.example.org.roles', { access: { ek: {}, 'ek.example.org': { roles: ['view'] } } }, 'view'],
   ['realm_access.roles', {}, null],
+  ['roles', { roles: 'admin' }, 'admin'],
+  ['roles', { roles: 'db admin' }, null],
+  ['groups', { groups: 'view only' }, null],
+  ['scp', { scp: 'openid view' }, 'view'],
 ])('the claim %s of the JWT %j gives the role %s', async (rolesClaim, claims, role) => {
   expect(await (await verifier({ rolesClaim }))(await issuer.sign(claims))).toMatchObject({
     name: 'jwt:ann',
@@ -124,18 +132,28 @@ it('a half-written file of keys does not replace the last keys', async () => {
   await expect(verify(await issuer.sign({}))).resolves.toBeDefined();
 });
 
-async function served(status: number) {
+interface ServedOptions {
+  readonly clock?: Clock;
+  readonly path?: string;
+  readonly keysUrl?: string;
+}
+
+/** An issuer with the status 0 does not answer. */
+async function served(status: number, { clock, path = '/keys', keysUrl }: ServedOptions = {}) {
   const site = { status, keys: issuer.keys, nowMs: 0, fetches: 0 };
-  const server = createServer((_, response) => {
+  const server = createServer(({ url, headers }, response) => {
+    if (url === DISCOVERY_PATH)
+      return void response.end(JSON.stringify({ jwks_uri: keysUrl ?? `http://${headers.host}/keys` }));
     site.fetches += 1;
+    if (site.status === 0) return;
     const moved = site.status === 301 && { location: '/new' };
     response.writeHead(site.status, { connection: 'close', ...moved }).end(site.keys);
   });
   onTestFinished(() => void server.close());
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const logged: string[] = [];
-  const keys = `http://127.0.0.1:${(server.address() as AddressInfo).port}/keys`;
-  const verify = await verifier({ keys }, site, logged);
+  const keys = `http://127.0.0.1:${(server.address() as AddressInfo).port}${path}`;
+  const verify = await verifier({ keys }, site, logged, clock);
   const login = async (by = issuer) =>
     verify(await by.sign({})).then(
       () => 'ok',
@@ -173,4 +191,38 @@ it('the log names a redirect and a refused connection', async () => {
     expect.stringContaining('redirect to /new'),
     expect.stringContaining('ECONNREFUSED'),
   ]);
+});
+
+it('a node fetches the keys at its start and on time, without any login', async () => {
+  const [clock, next] = [new VirtualClock(), await createIssuer('k2')];
+  const { site, login } = await served(200, { clock });
+  const untilFetched = (count: number) =>
+    expect.poll(() => [site.fetches, clock.timers], { interval: 5 }).toEqual([count, 1]);
+  await untilFetched(1);
+  site.keys = next.keys;
+  await clock.advance(KEY_URL_MAX_AGE_MS);
+  await untilFetched(2);
+  site.status = 503;
+  expect([await login(next), await login(), site.fetches]).toEqual(['ok', 'unauthenticated', 2]);
+});
+
+it('a silent issuer delays no login that a known key can check', async () => {
+  const { site, login } = await served(200);
+  await login();
+  Object.assign(site, { status: 0, nowMs: KEY_URL_MAX_AGE_MS });
+  expect(await Promise.race([login(), sleep(4_000, 'waits', { ref: false })])).toBe('ok');
+});
+
+it('a node finds the keys by the discovery document, unless that names a file or a URL without TLS', async () => {
+  const found = await served(200, { path: DISCOVERY_PATH });
+  expect(await found.login()).toBe('ok');
+  for (const keysUrl of ['keys.json', 'ftp://127.0.0.1/keys']) {
+    const { login, logged } = await served(200, { path: DISCOVERY_PATH, keysUrl });
+    expect([await login(), logged]).toEqual(['unavailable', [expect.stringContaining('jwks_uri')]]);
+  }
+});
+
+it('a JWT whose key is not in the file says that the file may be out of date', async () => {
+  const next = await createIssuer('k2');
+  await expect((await verifier())(await next.sign({}))).rejects.toThrow('has rotated its keys');
 });
