@@ -657,7 +657,7 @@ tests:
           - exp_labels: { job: evenkeel, severity: warning }
             exp_annotations:
               summary: 'Alarms of a service are overdue'
-              description: '`evenkeel cluster health` names the worker and a key. Read its log.'
+              description: '`evenkeel cluster health` names the worker and the hash of a key. Read its log.'
               runbook_url: docs/reference/postgres.md#alarms
 
   - name: the check moves, across a change of the Raft leader

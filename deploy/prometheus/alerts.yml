@@ -488,7 +488,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'Alarms of a service are overdue'
-          description: '`evenkeel cluster health` names the worker and a key. Read its log.'
+          description: '`evenkeel cluster health` names the worker and the hash of a key. Read its log.'
           runbook_url: docs/reference/postgres.md#alarms
 
       - alert: EvenkeelMovesFail

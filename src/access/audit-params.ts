@@ -1,3 +1,4 @@
+import { hashOfKey } from '../platform/text/credentials.ts';
 import { withoutSecrets } from '../platform/text/secrets.ts';
 
 const MAX_METHOD_CHARS = 200;
@@ -55,9 +56,10 @@ function serialiseFields(from: object, depth: number): Map<string, string> {
   const keys = Object.keys(from);
   const fields = new Map<string, string>();
   for (const key of keys.slice(0, MAX_KEYS)) {
-    const json = SECRET_KEY.test(key)
-      ? '"[redacted]"'
-      : pruned((from as Record<string, unknown>)[key], depth);
+    const value = (from as Record<string, unknown>)[key];
+    // The parameter `key` of `resolve` is a key of a program, which may be a secret.
+    const shown = depth === 1 && key === 'key' && typeof value === 'string' ? hashOfKey(value) : value;
+    const json = SECRET_KEY.test(key) ? '"[redacted]"' : pruned(shown, depth);
     fields.set(key.slice(0, MAX_KEY_CHARS), json);
   }
   if (keys.length > MAX_KEYS) fields.set('[more]', String(keys.length - MAX_KEYS));

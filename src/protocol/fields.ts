@@ -2,8 +2,8 @@
 // request, so every check here stops the parse when it fails.
 import * as z from 'zod';
 import { NAME_SEGMENT } from '../../placement/model/fields/names.ts';
+import { hashOfKey, withoutCredentials, withoutData } from '../platform/text/credentials.ts';
 import { printable } from '../platform/text/printable.ts';
-import { withoutSecrets } from '../platform/text/secrets.ts';
 import { MAX_ERROR_CHARS } from './limits.ts';
 
 const SHARD_ID = new RegExp(
@@ -37,8 +37,38 @@ export function rule(error: string, ...path: string[]) {
 export const string = z.string('must be a string');
 export const boolean = z.boolean('must be true or false');
 export const integer = z.custom<number>(isCount, COUNT);
-/** A text for people. A long one is cut and not refused, since a refused heartbeat would cost the lease. */
-export const remark = string.transform((text) => printable(withoutSecrets(text.slice(0, MAX_ERROR_CHARS))));
+/** A text for people. The node masks it too, because a worker in another language may not. */
+export const remark = string.transform((text) => shown(withoutData(text)));
+/** An address for people. Its host may look random, and must stay. */
+export const addressRemark = string.transform((text) => shown(withoutCredentials(text)));
+
+/** A long text is cut and not refused, since a refused heartbeat would cost the lease. */
+function shown(text: string): string {
+  return printable(text.slice(0, MAX_ERROR_CHARS));
+}
+
+/**
+ * Makes remarks of a `key`, which may end in ` of RESOURCE`, and of the `error` about it. If a worker has sent the key
+ * itself, bare or quoted, its hash replaces it in both.
+ */
+export function withHashedKey<T extends { readonly key?: string; readonly error?: string }>(fields: T): T {
+  const { key: text = '', error } = fields;
+  const [, name = '', resource = ''] = /^(.*?)( of [\w:./-]+)?$/s.exec(text) ?? [];
+  const key = /^#[0-9a-f]{8}$/.test(name) ? '' : unquoted(name);
+  return {
+    ...fields,
+    ...(text !== '' && { key: shown((key === '' ? name : hashOfKey(key)) + resource) }),
+    ...(error !== undefined && { error: shown(withoutData(error, key)) }),
+  };
+}
+
+function unquoted(text: string): string {
+  try {
+    return text.startsWith('"') ? (JSON.parse(text) as string) : text;
+  } catch {
+    return text;
+  }
+}
 
 export function oneOf<const T extends string>(allowed: readonly T[]): z.ZodType<T> {
   return z.custom<T>((value) => allowed.includes(value as T), `must be one of ${allowed.join(', ')}`);

@@ -2,6 +2,7 @@
 import type * as z from 'zod';
 import { REPORTED_CAUSES } from '../../placement/model/shard/condition.ts';
 import {
+  addressRemark,
   boolean,
   flag,
   integer,
@@ -17,6 +18,7 @@ import {
   texts,
   unlessEmpty,
   withDefault,
+  withHashedKey,
 } from './fields.ts';
 import {
   MAX_ERROR_CHARS,
@@ -30,6 +32,7 @@ import {
 const LAST_DATE_MS = 8.64e15;
 
 const remarkOrEmpty = withDefault(remark, '');
+const stringOrEmpty = withDefault(string, '');
 
 const certificate = message({
   /** The end of the certificate, or of an issuer if that comes first, ms since 1970. */
@@ -76,7 +79,7 @@ const links = message({
   failing: linkList(
     message({
       ...linkTarget,
-      address: remarkOrEmpty,
+      address: withDefault(addressRemark, ''),
       reason: remarkOrEmpty,
       /** For how long every attempt has failed, ms. */
       forMs: integer,
@@ -154,24 +157,26 @@ const unsaved = message({
   stuck: shardIds,
   /** How many keys of the stuck shards are unsaved. `error` is why one of them has failed. */
   stuckKeys: integer,
-  error: unlessEmpty(remark),
-  /** The key that `error` is about, quoted for people. */
-  key: unlessEmpty(remark),
+  error: unlessEmpty(string),
+  /** The hash of the key that `error` is about. */
+  key: unlessEmpty(string),
   /** Set if the worker's release is new, and has not saved any key there yet. */
   isUnproven: flag,
   /** The ids of the shards that the worker cannot save yet, because it saves others first or its `check` fails. Their hand-overs wait. */
   later: optional(shardIds),
-});
+}).transform(withHashedKey);
 /** The shards that a worker cannot give up yet, because their keys are not saved. */
 export interface UnsavedMessage extends z.output<typeof unsaved> {}
 
 const alarms = message({
   /** The alarms whose last try has failed. */
-  failing: optional(message({ count: integer, key: remarkOrEmpty, error: remarkOrEmpty })),
+  failing: optional(
+    message({ count: integer, key: stringOrEmpty, error: stringOrEmpty }).transform(withHashedKey),
+  ),
   /** The alarm that has been waiting or running for the longest time. */
-  late: optional(message({ forMs: integer, key: remarkOrEmpty })),
+  late: optional(message({ forMs: integer, key: stringOrEmpty }).transform(withHashedKey)),
 });
-/** The alarms of a worker that fail or are late. Each `key` is one example, quoted for people and with its resource. */
+/** The alarms of a worker that fail or are late. Each `key` is the hash of one example, with its resource. */
 export interface AlarmsMessage extends z.output<typeof alarms> {}
 
 export const heartbeat = message({

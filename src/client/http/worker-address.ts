@@ -27,12 +27,16 @@ export function parseOrigin(address: string): Origin | null {
 }
 
 /**
- * Refuses an address that begins like an HTTP or WebSocket URL but is not valid. Other forms pass, since
- * routers accept any address.
+ * Refuses an address that begins like an HTTP or WebSocket URL but is not valid, and any URL with a password.
+ * Other forms pass, since routers accept any address.
  *
  * @throws {EvenkeelError} `invalid_argument`
  */
 export function checkAddress(address = ''): void {
+  if (/:\/\/[^/]*:[^/]*@/.test(address)) {
+    const message = 'joinCluster: address must not contain a password, because every viewer can read it';
+    throw new EvenkeelError('invalid_argument', message);
+  }
   if (!/^(?:http|ws)s?:\/\//i.test(address) || parseOrigin(address) !== null) return;
   const advice = /\/\/[\da-f]*:[\da-f]*:/i.test(address)
     ? 'put an IPv6 address in brackets, as in http://[fd00::7]:8080'

@@ -5,7 +5,7 @@ import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import type { Semaphore } from '../../platform/semaphore.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import { shardOf } from '../keys.ts';
-import { errorLineOf } from '../session/unserved-report.ts';
+import { errorLineOf, reportedErrorOf } from '../session/unserved-report.ts';
 import { keyText } from '../worker/keys/key-text.ts';
 import type { AlarmsState, StoreRecord } from '../worker/store-record.ts';
 import type { AlarmTry, Edit } from './options.ts';
@@ -229,7 +229,7 @@ export class Alarms<Document> {
     } catch (cause) {
       const alarm = `the alarm of the key ${keyText(key)} of ${resource}`;
       if (begun.alarm !== undefined) {
-        begun.alarm.error = errorLineOf(cause);
+        begun.alarm.error = reportedErrorOf(cause, key);
         record.count('alarm_failures_total');
         this.#report(`${alarm} has failed, and is tried again`, cause, key);
         return 0;

@@ -9,11 +9,16 @@ import {
 import { ERRORS, EvenkeelError, type ErrorCode } from '../../errors.ts';
 import type { Connection } from '../../platform/net/net.ts';
 import { PendingCalls } from '../../platform/pending-calls.ts';
+import { remarkOf } from './unserved-report.ts';
 
 /** How long a broker waits for the answer to a request. A node gives up on a write after 10 s. */
 export const REQUEST_TIMEOUT_MS = 12_000;
 /** The most shards in one report or confirmation. */
 export const SHARDS_PER_REQUEST = 1_000;
+
+/** The requests that have texts for people, and the names of those fields at any depth. */
+const WITH_REMARKS: ReadonlySet<BrokerRequestType> = new Set(['heartbeat', 'dying']);
+const REMARKS: ReadonlySet<string> = new Set(['error', 'reason', 'problem']);
 
 /** One connection to a node. It matches answers to requests by number and passes pushes on. */
 export class BrokerConnection {
@@ -55,7 +60,8 @@ export class BrokerConnection {
       );
     const send = (id: number): void => {
       const login = id === 1 && this.token !== null && { token: this.token };
-      this.#connection.send(this.#codec.encode({ id, type, ...fields, ...login }));
+      const safe = WITH_REMARKS.has(type) ? (withSafeRemarks(fields) as object) : fields;
+      this.#connection.send(this.#codec.encode({ id, type, ...safe, ...login }));
     };
     const expired = (): Error =>
       new EvenkeelError('outcome_unknown', `the node did not respond to ${type} within ${timeoutMs} ms`);
@@ -110,6 +116,14 @@ export class BrokerConnection {
       return null;
     }
   }
+}
+
+/** Masks the texts of a request as it leaves, so that no secret depends on the care of whoever wrote a text. */
+function withSafeRemarks(value: unknown, name = ''): unknown {
+  if (typeof value === 'string') return REMARKS.has(name) ? remarkOf(value) : value;
+  if (typeof value !== 'object' || value === null) return value;
+  if (Array.isArray(value)) return value.map((item) => withSafeRemarks(item));
+  return Object.fromEntries(Object.entries(value).map(([key, inner]) => [key, withSafeRemarks(inner, key)]));
 }
 
 /** Reads an error that a node sent. A code that this version does not know becomes `internal`. */

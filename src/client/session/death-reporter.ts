@@ -4,7 +4,6 @@ import type { LifeLock } from '../../platform/process/life-lock.ts';
 import type { Lifetime } from '../../platform/process/lifetime.ts';
 import type { Lease } from './lease.ts';
 import type { ReconnectingConnection } from './reconnecting-connection.ts';
-import { firstLineOf } from './unserved-report.ts';
 
 interface Session {
   readonly clock: Clock;
@@ -60,7 +59,7 @@ function sendLastMessage(
   cause: string,
 ): void {
   lease.giveUp();
-  if (incarnation !== null) link.current?.sendLast('dying', { incarnation, error: firstLineOf(cause) });
+  if (incarnation !== null) link.current?.sendLast('dying', { incarnation, error: cause });
   const message = 'the process began to exit, and has given its lease up for good';
   clock.setTimeout(() => onSurvived(new EvenkeelError('refused', message, { reason: 'exiting' })), 0);
 }

@@ -1,3 +1,4 @@
+import { withoutData } from '../../platform/text/credentials.ts';
 import { causesOf, isError, textOf } from '../../platform/thrown.ts';
 import type { ReportedCause } from '../../../placement/model/shard/condition.ts';
 import {
@@ -29,7 +30,7 @@ export function unservedFields(shards: Iterable<UnservedShard>): {
   let count = 0;
   for (const { shard, cause, forMs, error: whole = '' } of shards) {
     if (++count > MAX_UNSERVED_SHARDS) return { unserved: [...groups.values()], moreUnserved: true };
-    const line = firstLineOf(whole);
+    const line = remarkOf(whole);
     const hasRoom = groups.has(cause + line) || groups.size < MAX_UNSERVED_GROUPS - GROUPS_WITHOUT_ERROR;
     const error = hasRoom ? line : '';
     const group = groups.get(cause + error) ?? { cause, ...(error !== '' && { error }), shards: {} };
@@ -39,18 +40,35 @@ export function unservedFields(shards: Iterable<UnservedShard>): {
   return count === 0 ? {} : { unserved: [...groups.values()] };
 }
 
-export function firstLineOf(text: string, mostChars = MAX_ERROR_CHARS): string {
+/** Returns a text as the nodes may get it: without secrets, and then cut to one short line. */
+export function remarkOf(text: string): string {
+  return firstLineOf(withoutData(text));
+}
+
+function firstLineOf(text: string, mostChars = MAX_ERROR_CHARS): string {
   const [line = ''] = text.trimStart().split(/[\r\n]/, 1);
   // A cut must not leave half of a surrogate pair.
   return line.length <= mostChars ? line : `${line.slice(0, mostChars - 1).replace(/[\ud800-\udbff]$/, '')}…`;
 }
 
 /**
- * Returns what a program has thrown as one line that fits into a heartbeat. The line always has the innermost cause,
+ * Returns what a program has thrown as one short line for its own log. The line always has the innermost cause,
  * because a query builder wraps the driver's error in one that is filled with SQL.
  */
 export function errorLineOf(thrown: unknown): string {
-  const texts = causesOf(thrown).map(textOf);
+  return lineOf(thrown, causesOf(thrown).map(textOf));
+}
+
+/**
+ * Like `errorLineOf`, for the nodes.
+ * @param key The key that the error is about.
+ */
+export function reportedErrorOf(thrown: unknown, key?: string): string {
+  const texts = causesOf(thrown).map((each) => withoutData(textOf(each), key));
+  return lineOf(thrown, texts);
+}
+
+function lineOf(thrown: unknown, texts: readonly string[]): string {
   const [own = '', ...causes] = texts.filter((text) => text.trim() !== '');
   const cause = firstLineOf(causes.at(-1) ?? '', MAX_ERROR_CHARS / 2);
   if (firstLineOf(own).includes(cause)) return firstLineOf(own) || nameOf(thrown);

@@ -2,6 +2,7 @@ import { EvenkeelError } from '../../errors.ts';
 import { counted } from '../../platform/text/counted.ts';
 import { describeThrown } from '../../platform/thrown.ts';
 import type { PendingSaves } from './keys/key-scope.ts';
+import { errorLineOf } from '../session/unserved-report.ts';
 import { keyText } from './keys/key-text.ts';
 import { RequestCounts } from './request-counts.ts';
 import { STORE_HELP, StoreRecord } from './store-record.ts';
@@ -221,10 +222,11 @@ export class WorkerMonitor<Name extends string> {
    * Reports that a shard's saves are stuck. A failing store hits many shards at once, so only the first is
    * reported.
    */
-  savesStuck({ resource, shard }: ShardAt<Name>, { keys, key, error }: PendingSaves): void {
+  savesStuck({ resource, shard }: ShardAt<Name>, { keys, key, failure }: PendingSaves): void {
+    const error = failure === null ? 'no call has returned' : errorLineOf(failure.cause);
     const message =
       `unload keeps failing for ${counted(keys, 'key')} of ${resource}/${shard}, and perhaps of other shards, ` +
-      `so the worker keeps them and goes on trying: ${error ?? 'no call has returned'} (the key is ${keyText(key)})`;
+      `so the worker keeps them and goes on trying: ${error} (the key is ${keyText(key)})`;
     this.#counts.hand_over_timeouts_total++;
     if (this.#reportsStuckSaves)
       this.report(
@@ -238,7 +240,7 @@ export class WorkerMonitor<Name extends string> {
     if (this.#lost === null) queueMicrotask(() => this.#reportLostKeys());
     this.#lost ??= { shards: [], worst: null };
     this.#lost.shards.push({ resource, shard, keys: names.length, names });
-    if (typeof saves?.error === 'string') this.#lost.worst ??= saves;
+    if (saves?.failure) this.#lost.worst ??= saves;
   }
 
   keyDiscarded({ resource, shard }: ShardAt<Name>, key: string): void {
@@ -274,7 +276,7 @@ export class WorkerMonitor<Name extends string> {
     const list = shards.map(({ resource, shard, keys }) => `${keys} of ${resource}/${shard}`).join(', ');
     const message =
       `the worker has given its shards up before it could save ${counted(total, 'key')}, so state may be lost: ${list}` +
-      (worst === null ? '' : `; unload has failed: ${worst.error}`) +
+      (worst?.failure ? `; unload has failed: ${errorLineOf(worst.failure.cause)}` : '') +
       ` (${total === 1 ? 'the key is' : 'one of them is'} ${keyText(worst?.key ?? shards[0]!.names[0]!)})`;
     const { resource, shard } = shards[0]!;
     const data = { resource, shard, reason: 'not_saved', unsaved: shards };

@@ -1,6 +1,6 @@
 import { Backoff } from '../../platform/backoff.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
-import { errorLineOf } from '../session/unserved-report.ts';
+import { reportedErrorOf } from '../session/unserved-report.ts';
 import type { UnservedShard } from '../session/unserved-report.ts';
 import type { PendingSaves } from './keys/key-scope.ts';
 import { Ownership, type OwnershipHost } from './ownership.ts';
@@ -259,7 +259,7 @@ export class ShardRunner<Name extends string, State> {
       this.#backoff.reset();
     }
     if (this.#failures === 0) this.#sinceMs = this.#host.clock.now();
-    this.#error = errorLineOf(cause);
+    this.#error = reportedErrorOf(cause);
     this.#lastRanMs = ranMs;
     this.#hasWorked ||= ranMs >= TIMES.worksAfterMs;
     const delayMs = this.#backoff.next();

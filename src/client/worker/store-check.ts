@@ -2,7 +2,7 @@ import { TIMES } from '../../../placement/service/times.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import type { StoreCheckMessage } from '../../protocol/index.ts';
-import { errorLineOf } from '../session/unserved-report.ts';
+import { reportedErrorOf } from '../session/unserved-report.ts';
 
 const NO_ANSWER = 'check has not returned';
 
@@ -59,7 +59,7 @@ export class StoreCheck {
         this.#error = NO_ANSWER;
       }
     } catch (cause) {
-      this.#error = errorLineOf(cause);
+      this.#error = reportedErrorOf(cause);
     }
     if (this.#openSinceMs === beganAtMs) this.#openSinceMs = null;
   }

@@ -1,5 +1,5 @@
+import { hashOfKey } from '../../platform/text/credentials.ts';
 import type { AlarmsMessage } from '../../protocol/index.ts';
-import { keyText } from './keys/key-text.ts';
 
 /** How the alarms of one resource fare on this worker. */
 export interface AlarmsState {
@@ -59,7 +59,7 @@ export class StoreRecord {
     const states = this.#alarms.map((describe) => describe());
     const failed = states.find(({ failure }) => failure !== undefined);
     const [latest] = states.toSorted((a, b) => (b.late?.ms ?? 0) - (a.late?.ms ?? 0));
-    const nameOf = (resource: string, key: string): string => `${keyText(key)} of ${resource}`;
+    const nameOf = (resource: string, key: string): string => `${hashOfKey(key)} of ${resource}`;
     const message: AlarmsMessage = {
       ...(failed?.failure && {
         failing: {

@@ -92,7 +92,7 @@ describe('an edit that hangs', () => {
     await until('the sound alarm', async () => (await carts.stored())['k'].length === 1);
     expect(await until('health', () => alarmsCheck(carts))).toMatchObject({
       ok: false,
-      detail: expect.stringMatching(/the alarm of the key "mute\d" of carts is 2 m .*overdue on w1/),
+      detail: expect.stringMatching(/the alarm of the key #[0-9a-f]{8} of carts is 2 m .*overdue on w1/),
     });
     expect(metricOf(carts, 'alarm_delay_seconds')).toBeGreaterThan(119);
   });

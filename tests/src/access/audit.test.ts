@@ -153,3 +153,7 @@ it.each([
   expect(readFileSync(join(path, target), 'utf8')).toMatch(/after\n$/);
   expect(readdirSync(path)).not.toContain('audit.1');
 });
+
+it('the audit log has the hash of a key that was to be resolved', () => {
+  expect(auditedRequest('resolve', { name: 'logins', key: 'abc' })).toContain('"key":"#ba7816bf"');
+});

@@ -2,7 +2,7 @@ import { FAILED_KEYS } from '../../../../placement/service/failed-keys.ts';
 import { TIMES } from '../../../../placement/service/times.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import type { KeyLoadsMessage } from '../../../protocol/index.ts';
-import { errorLineOf } from '../../session/unserved-report.ts';
+import { reportedErrorOf } from '../../session/unserved-report.ts';
 import type { RequestOutcome } from '../request-counts.ts';
 
 /** A load succeeds if it returns within this time, or within `loadMs`. It fails once it has been open for half as long, ms. */
@@ -89,7 +89,7 @@ export class KeyLoadTracker {
       },
       threw: (cause, isWanted) => {
         this.#end(load);
-        if (isWanted) this.#fail(load, errorLineOf(cause));
+        if (isWanted) this.#fail(load, reportedErrorOf(cause, key));
       },
     };
   }

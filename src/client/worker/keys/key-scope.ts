@@ -9,7 +9,7 @@ export interface PendingSaves {
   /** One of the keys: if there is such a key, one whose save has failed or stalls. */
   readonly key: string;
   /** Why the last call of `unload` for that key has failed; `null` if none has. */
-  readonly error: string | null;
+  readonly failure: { readonly cause: unknown } | null;
 }
 
 /** The keys of a shard, as its `Ownership` sees them. */

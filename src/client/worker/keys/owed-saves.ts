@@ -1,7 +1,6 @@
 import { TIMES } from '../../../../placement/service/times.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { ResettableTimer } from '../../../platform/resettable-timer.ts';
-import { errorLineOf } from '../../session/unserved-report.ts';
 import type { PendingSaves } from './key-scope.ts';
 import { PATIENCE_MS, type Key } from './key.ts';
 
@@ -52,8 +51,8 @@ export class OwedSaves<Value> {
     const keys = this.#counted;
     const worst = keys.find(({ failure }) => failure !== null) ?? keys.find(({ stalledMs }) => stalledMs > 0);
     if (keys[0] === undefined) return null;
-    const error = worst?.failure ? errorLineOf(worst.failure.cause) : null;
-    return { keys: keys.length, isStuck: this.#isStuck, key: (worst ?? keys[0]).name, error };
+    const { name: key, failure } = worst ?? keys[0];
+    return { keys: keys.length, isStuck: this.#isStuck, key, failure };
   }
 
   has(key: Key<Value>): boolean {

@@ -1,8 +1,8 @@
+import { hashOfKey } from '../../../platform/text/credentials.ts';
 import { MAX_UNSERVED_SHARDS, type UnsavedMessage } from '../../../protocol/index.ts';
-import { firstLineOf } from '../../session/unserved-report.ts';
+import { reportedErrorOf } from '../../session/unserved-report.ts';
 import type { SaveRecord } from '../save-record.ts';
 import type { PendingSaves } from './key-scope.ts';
-import { keyText } from './key-text.ts';
 
 /**
  * Returns what a heartbeat says about the shards whose keys are still to be saved, or `null` if there are
@@ -31,8 +31,10 @@ export function unsavedReport(
     ...report,
     ...(waiting.length > 0 && { later: waiting }),
     ...(example && {
-      key: keyText(example.key),
-      error: firstLineOf(example.error ?? 'unload has not returned'),
+      key: hashOfKey(example.key),
+      error: example.failure
+        ? reportedErrorOf(example.failure.cause, example.key)
+        : 'unload has not returned',
     }),
     ...(example && isUnproven && { isUnproven }),
   };

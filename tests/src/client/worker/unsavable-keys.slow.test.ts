@@ -259,7 +259,7 @@ it.each(['refuses', 'hangs'] as const)(
     await world.call('broker.drain', { id: 'w1' });
     await world.advance(30_000);
     expect((await service.check('workers'))?.detail).toMatch(
-      /the key is "k0".*shard discard-unsaved stream:jobs/,
+      /the key is #d1a5ac9a.*shard discard-unsaved stream:jobs/,
     );
     await world.call('shard.discardUnsaved', { shard, dryRun: true });
     await world.advance(5_000);
