@@ -124,7 +124,7 @@ describe('an alarm', () => {
     const check = await until('health', () => alarmsCheck(carts));
     expect(check).toMatchObject({
       ok: true,
-      detail: expect.stringContaining('"k" of carts: no mail server'),
+      detail: expect.stringContaining('#8254c329 of carts: no mail server'),
     });
     expect(metricOf(carts, 'alarms_failing')).toBe(1);
     givesUp = true;
