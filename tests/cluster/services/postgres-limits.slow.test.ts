@@ -92,7 +92,7 @@ describe('an edit that hangs', () => {
     await until('the sound alarm', async () => (await carts.stored())['k'].length === 1);
     expect(await until('health', () => alarmsCheck(carts))).toMatchObject({
       ok: false,
-      detail: expect.stringMatching(/the alarm of the key "mute\d" of carts is 2 m .*overdue on w1/),
+      detail: expect.stringMatching(/the alarm of the key #[0-9a-f]{8} of carts is 2 m .*overdue on w1/),
     });
     expect(metricOf(carts, 'alarm_delay_seconds')).toBeGreaterThan(119);
   });
@@ -124,7 +124,7 @@ describe('an alarm', () => {
     const check = await until('health', () => alarmsCheck(carts));
     expect(check).toMatchObject({
       ok: true,
-      detail: expect.stringContaining('"k" of carts: no mail server'),
+      detail: expect.stringContaining('#8254c329 of carts: no mail server'),
     });
     expect(metricOf(carts, 'alarms_failing')).toBe(1);
     givesUp = true;
