@@ -16,29 +16,46 @@ export function natsVersion(): string | null {
   return status === 0 ? (/[\d.]+/.exec(stdout)?.[0] ?? null) : null;
 }
 
-/** Runs `use` with a client of the leader of a stream that has three copies in files. */
-export async function withJetStream<T>(use: (client: JetStreamClient) => Promise<T>): Promise<T> {
+/** Three servers. The name of each is its index. */
+export interface NatsServers {
+  readonly ports: readonly number[];
+  readonly processes: readonly ChildProcess[];
+  /** Creates a stream with three copies in files, unless it exists, and returns the index of its leader. */
+  leaderOf(stream: string): Promise<number>;
+}
+
+export async function withNats<T>(use: (servers: NatsServers) => Promise<T>): Promise<T> {
   const directory = mkdtempSync(join(tmpdir(), 'evenkeel-nats-'));
   const ports = await freePorts(6);
-  const servers = [0, 1, 2].map((n) => startServer(n, ports, directory));
-  try {
-    const first = await until('NATS', () => connect({ port: ports[0]! }));
+  const processes = [0, 1, 2].map((n) => startServer(n, ports, directory));
+  const leaderOf = async (name: string): Promise<number> => {
+    const connection = await until('NATS', () => connect({ port: ports[0]! }));
     const leader = await until('the stream', async () => {
-      const { streams } = await first.jetstreamManager();
-      await streams.add({ name: NAME, subjects: [NAME], num_replicas: 3 });
-      return (await streams.info(NAME)).cluster?.leader;
+      const { streams } = await connection.jetstreamManager();
+      await streams.add({ name, subjects: [name], num_replicas: 3 });
+      return (await streams.info(name)).cluster?.leader;
     });
-    await first.close();
-    const connection = await connect({ port: ports[Number(leader)]! });
-    const result = await use(connection.jetstream());
     await connection.close();
-    return result;
+    return Number(leader);
+  };
+  try {
+    return await use({ ports, processes, leaderOf });
   } finally {
     await Promise.all(
-      servers.filter((server) => server.kill('SIGKILL')).map((server) => once(server, 'exit')),
+      processes.filter((server) => server.kill('SIGKILL')).map((server) => once(server, 'exit')),
     );
     rmSync(directory, { recursive: true, force: true });
   }
+}
+
+/** Runs `use` with a client of the leader of one stream. */
+export function withJetStream<T>(use: (client: JetStreamClient) => Promise<T>): Promise<T> {
+  return withNats(async (servers) => {
+    const connection = await connect({ port: servers.ports[await servers.leaderOf(NAME)]! });
+    const result = await use(connection.jetstream());
+    await connection.close();
+    return result;
+  });
 }
 
 /** Returns the acknowledged records a second. */

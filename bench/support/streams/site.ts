@@ -89,6 +89,11 @@ export class Site {
     await this.#brokers.get(id)?.process.kill(signal);
   }
 
+  /** Sends a broker a signal, and does not wait for its exit. */
+  signal(id: string, signal: NodeJS.Signals): void {
+    this.#brokers.get(id)?.process.child.kill(signal);
+  }
+
   /** Starts three brokers with a stream of one shard, and returns the name of that shard. */
   async oneShard(): Promise<string> {
     await this.start('b1', 'b2', 'b3');
