@@ -1,6 +1,6 @@
 /**
- * The longest time in which a shard takes no append while brokers restart, or while one is dead or sick.
- *   npm run bench -- stopping [restart] [evict] [hang] [dead] [full] [slow-link]
+ * The longest time in which a shard takes no append while brokers restart, or while one is sick.
+ *   npm run bench -- stopping [restart] [evict] [hang] [full] [slow-link]
  * TEST_MAIN names the `dist/src/main.js` of another build.
  */
 import { join } from 'node:path';
@@ -31,10 +31,6 @@ const SCENES: Readonly<Record<string, (rig: StoppingRig) => Promise<void>>> = {
   },
   async hang(rig) {
     rig.hangDisk('b2');
-    await rig.load.progress(10);
-  },
-  async dead(rig) {
-    await rig.process('b2').kill('SIGKILL');
     await rig.load.progress(10);
   },
   async full(rig) {
