@@ -91,7 +91,7 @@ spec:
             - --zone=$(ZONE)
             - --token-file=/etc/evenkeel/$(POD_NAME)
             - --tls-dir=/etc/evenkeel/tls/$(POD_NAME)
-            # If the brokers run without TLS now, roll `accept` out first.
+            # If the brokers run without TLS now, first roll out `accept` together with --insecure.
             - --copy-tls=require
           env:
             - name: POD_NAME

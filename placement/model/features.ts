@@ -156,6 +156,10 @@ export const FEATURES = {
     since: 8,
     changes: "`longestLeaseMs` of a snapshot's header, and the entry that sets it",
   },
+  nextMinInSync: {
+    since: 9,
+    changes: '`nextMinInSync` of a resource, which an entry that raises its replication factor sets',
+  },
 } as const satisfies Record<string, FeatureRow>;
 
 export type Feature = keyof typeof FEATURES;

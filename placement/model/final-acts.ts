@@ -1,5 +1,5 @@
-// The list of the acts that an operator cannot undo. The CLI uses the list to ask for confirmation, the nodes
-// use it to guard protected resources, and the console and the manual show it.
+// The list of the acts that an operator cannot undo. The CLI asks before each of them, the nodes use
+// the list to guard protected resources, and the console and the manual show it.
 import { resourceKey } from './fields/names.ts';
 import type { Resource } from './resource/resource.ts';
 
@@ -9,11 +9,6 @@ interface FinalActRow {
   readonly commands: string;
   /** What is lost for good through the act. */
   readonly cost: string;
-  /**
-   * Whether a script must pass `--yes`. It is unset for commands that an earlier release ran without `--yes`;
-   * a script then only gets a warning.
-   */
-  readonly needsYes?: true;
   /** Whether a protected resource refuses the act. */
   readonly isGuarded?: true;
 }
@@ -29,7 +24,6 @@ export const FINAL_ACTS = {
     act: 'be deleted',
     commands: '`resource delete --selector` or `--all`, `apply --prune`',
     cost: 'their records',
-    needsYes: true,
     isGuarded: true,
   },
   endExclusivity: {
@@ -53,14 +47,12 @@ export const FINAL_ACTS = {
     act: 'adopt a copy that is behind',
     commands: '`shard adopt`',
     cost: 'the records that the copy lacks',
-    needsYes: true,
     isGuarded: true,
   },
   discardUnsaved: {
     act: 'discard unsaved keys',
     commands: '`shard discard-unsaved`',
     cost: 'the changes that the worker cannot save',
-    needsYes: true,
     isGuarded: true,
   },
   overwrite: {
@@ -73,20 +65,17 @@ export const FINAL_ACTS = {
     act: 'be replaced by an import',
     commands: '`import --overwrite --discard-records`',
     cost: 'all records of the cluster',
-    needsYes: true,
     isGuarded: true,
   },
   deleteKept: {
     act: 'delete kept copies',
     commands: '`broker delete-kept`',
     cost: 'the records that only those copies have',
-    needsYes: true,
   },
   dismiss: {
     act: 'dismiss records',
     commands: '`broker dismiss`',
     cost: 'the findings that name them',
-    needsYes: true,
   },
   removeBroker: {
     act: 'remove a broker',
@@ -97,19 +86,16 @@ export const FINAL_ACTS = {
     act: 'remove brokers',
     commands: '`broker remove --down`',
     cost: 'their settings',
-    needsYes: true,
   },
   removeMember: {
     act: 'remove a member',
     commands: '`member remove`',
     cost: 'it returns only with an empty data directory',
-    needsYes: true,
   },
   revokeToken: {
     act: 'revoke a token',
     commands: '`security token revoke`',
     cost: 'the token',
-    needsYes: true,
   },
   raiseVersion: {
     act: 'raise the cluster version',
@@ -120,7 +106,6 @@ export const FINAL_ACTS = {
     act: 'raise epochs',
     commands: '`cluster epochs widen` and `raise`',
     cost: 'epochs never fall again',
-    needsYes: true,
   },
 } as const satisfies Record<string, FinalActRow>;
 

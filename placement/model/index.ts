@@ -28,6 +28,7 @@ export * from './layout/zone-risks.ts';
 export * from './policy.ts';
 export * from './resource/constraints.ts';
 export * from './resource/arrivals.ts';
+export * from './resource/copies.ts';
 export * from './resource/pace.ts';
 export * from './resource/resource.ts';
 export * from './shard/assignment.ts';

@@ -3,8 +3,8 @@ import { table } from './pages.ts';
 
 export function finalActTable(): string {
   const rows = Object.keys(FINAL_ACTS).map((act) => {
-    const { commands, cost, needsYes, isGuarded } = finalActRow(act as FinalAct);
-    return [commands, cost, needsYes ? 'needs `--yes`' : 'gets a warning', isGuarded ? 'refuses' : ''];
+    const { commands, cost, isGuarded } = finalActRow(act as FinalAct);
+    return [commands, cost, isGuarded ? 'refuses' : ''];
   });
-  return table(['command', 'what it costs', 'a script', 'a protected resource'], rows);
+  return table(['command', 'what it costs', 'a protected resource'], rows);
 }

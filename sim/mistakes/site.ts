@@ -60,6 +60,7 @@ export class Site {
   async startBroker(id: string): Promise<void> {
     if (this.brokers.has(id)) return;
     const broker = new ReferenceBroker({
+      insecure: true,
       ...{ id, clusterId: CLUSTER_ID, endpoints: this.#endpoints, listen: `${id}:9001`, dataDir: 'data' },
       ...{ copyRate: 1_000, seedRecords: 0, keepDroppedMs: KEEP_DROPPED_MS, log: SILENT_LOGGER },
       ...this.machines.begin(id),

@@ -107,6 +107,7 @@ export class StreamSite {
   ): Promise<void> {
     const { copyRate, copyBytesPerSecond, maxShardBytes } = this.setting;
     const broker = new ReferenceBroker({
+      insecure: true,
       ...{ id, clusterId: CLUSTER_ID, endpoints: ENDPOINTS, listen: `${id}:9001`, dataDir: 'data' },
       ...{ copyRate, copyBytesPerSecond, maxShardBytes, seedRecords: 0, log: SILENT_LOGGER },
       ...this.machines.begin(id),

@@ -25,6 +25,7 @@ export async function bootBroker(context: BootContext): Promise<RunningBroker> {
     ),
   );
   const broker: ReferenceBroker = new ReferenceBroker({
+    insecure: true,
     id,
     clusterId: CLUSTER_ID,
     endpoints: members.map((member) => `${member}:${PORT}`),

@@ -1,5 +1,11 @@
 import * as z from 'zod';
-import { newResourceFields, resourceKey, type Resource } from '../../placement/model/index.ts';
+import {
+  completeResource,
+  resourceKey,
+  resourceSettings,
+  wantedResourceFields,
+  type WantedResource,
+} from '../../placement/model/index.ts';
 import { MAX_RESOURCE_CHANGES, resourceProblem } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import { parseYaml, type YamlDocument } from '../platform/encoding/yaml.ts';
@@ -9,14 +15,16 @@ import { inputSchemas } from './table-schema.ts';
 
 const fileSchema = z.strictObject({
   version: z.literal(1).optional(),
-  resources: z.array(z.strictObject(inputSchemas(newResourceFields, FILE_VALUES))).max(MAX_RESOURCE_CHANGES),
+  resources: z
+    .array(z.strictObject(inputSchemas(wantedResourceFields, FILE_VALUES)))
+    .max(MAX_RESOURCE_CHANGES),
 });
 
 /** A resource as `resource list` and `resource show` print it, or as the API returns it. */
 const row = z
   .looseObject({ resourceRevision: z.int() })
   .transform((fields) =>
-    Object.fromEntries(Object.entries(fields).filter(([key]) => Object.hasOwn(newResourceFields, key))),
+    Object.fromEntries(Object.entries(fields).filter(([key]) => Object.hasOwn(wantedResourceFields, key))),
   );
 const answerSchema = z.union([
   z.object({ revision: z.int(), items: z.array(row).min(1) }).transform(({ items }) => items),
@@ -25,7 +33,7 @@ const answerSchema = z.union([
 
 /** A resource of a file, and where it begins, as in `resources.yaml:12`. */
 export interface ListedResource {
-  readonly resource: Resource;
+  readonly resource: WantedResource;
   readonly at: string;
 }
 
@@ -75,7 +83,9 @@ function resourcesIn({ value, placeOf }: YamlDocument): ListedResource[] {
   }
   return (data?.resources ?? []).map((resource, i) => {
     const at = placeOf([answered === undefined ? 'resources' : 'items', i]);
-    const problem = resourceProblem(resource);
+    // Without a replication factor, only the cluster knows whether `minInSync` is too high.
+    const replicationFactor = resource.replicationFactor ?? resourceSettings.replicationFactor.max;
+    const problem = resourceProblem(completeResource({ ...resource, replicationFactor }));
     if (problem !== null) throw new EvenkeelError(problem.code, `${at}: ${problem.message}`);
     return { resource, at };
   });

@@ -7,6 +7,7 @@ import {
   resourceKey,
   resourceRow,
   resourceSettings,
+  withNextMinInSync,
   type Broker,
   type FinalAct,
   type Resource,
@@ -55,6 +56,8 @@ export function* resourceChanges(
     if (i > 0) yield;
     const refusal = check(change);
     if (refusal !== null) return refusal;
+    if (change.action === 'alter' && hasFeature(state, 'nextMinInSync'))
+      changes[i] = { ...change, after: resourceRow(withNextMinInSync(change.before, change.after)) };
     resources += Number(change.before === null) - Number(change.after === null);
     shards += (change.after?.shards ?? 0) - (change.before?.shards ?? 0);
   }
@@ -186,7 +189,7 @@ export function altering(before: ResourceRow, patch: ResourcePatch): ResourceCha
 
 /**
  * Gives a resource exactly these settings. Only `protected` and `exclusive` keep their values when omitted,
- * since an omission must not undo those.
+ * since an omission must not undo those. `completeResource` has filled in the other settings that guard records.
  */
 export function replacing(before: ResourceRow, wanted: Resource): ResourceChange {
   const kept = Object.entries(before).filter(

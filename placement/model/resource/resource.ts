@@ -93,6 +93,12 @@ export const resourceFields = {
   shards: resourceSettings.shards,
   replicationFactor: resourceSettings.replicationFactor,
   minInSync: resourceSettings.minInSync,
+  nextMinInSync: {
+    ...resourceSettings.minInSync,
+    since: versionOf('nextMinInSync'),
+    meaning:
+      'after a raise of `replicationFactor`: the `minInSync` that it gets once every shard has so many copies in sync',
+  },
   durable: {
     type: 'boolean',
     default: true,
@@ -108,9 +114,27 @@ export const resourceFields = {
   exclusive: resourceSettings.exclusive,
 } as const satisfies FieldTable;
 
-const { id: _id, ...chosen } = resourceFields;
-/** The fields that a caller chooses for a new resource. */
+const { id: _id, nextMinInSync: _next, ...chosen } = resourceFields;
+/** The fields of a resource in a command that creates it. */
 export const newResourceFields = chosen;
+
+const { default: _oneCopy, ...replicationFactor } = resourceSettings.replicationFactor;
+const { default: _ofCluster, ...zonePolicy } = resourceSettings.zonePolicy;
+/** The fields that a caller chooses for a resource. `completeResource` fills in those that have no default here. */
+export const wantedResourceFields = {
+  ...newResourceFields,
+  replicationFactor: {
+    ...replicationFactor,
+    optional: true,
+    meaning: `${replicationFactor.meaning}; a new resource gets 3 if it is durable, and otherwise 1`,
+  },
+  minInSync: {
+    ...resourceSettings.minInSync,
+    meaning:
+      'with fewer copies in sync, the leader refuses appends; a new resource gets 2 if it is durable and has three copies or more, and otherwise 1',
+  },
+  zonePolicy: { ...zonePolicy, optional: true },
+} as const satisfies FieldTable;
 
 export interface ResourceSettings extends RowOf<typeof resourceSettings> {}
 
@@ -133,6 +157,16 @@ export function tooFewInSync(
 export function minInSyncProblem({ name, minInSync = 1, replicationFactor }: Resource): string | null {
   if (minInSync >= 1 && minInSync <= replicationFactor) return null;
   return `resource ${name}: minInSync ${minInSync} must be 1 to its replicationFactor ${replicationFactor}`;
+}
+
+/**
+ * Adds the way out to the text of `minInSyncProblem`, and returns other texts as they are. That text itself cannot
+ * change, because the state keeps it as the answer to a request, and nodes of two releases must agree on the state.
+ */
+export function withMinInSyncAdvice(problem: string): string {
+  const factor = /minInSync \d+ must be 1 to its replicationFactor (\d+)$/.exec(problem)?.[1];
+  if (factor === undefined) return problem;
+  return `${problem}: give more copies, or also --min-in-sync ${factor} (minInSync in a file or a call)`;
 }
 
 /**

@@ -1,5 +1,4 @@
 // This file asks the user for confirmation before a command destroys something.
-import { finalActRow, type FinalAct } from '../../../placement/model/final-acts.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { CliCommand } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
@@ -8,17 +7,8 @@ import type { CliEnvironment } from './environment.ts';
 export interface Question {
   /** The action as a phrase that follows the words "This will" in the question. */
   readonly action: string;
-  /**
-   * Whether a script, which cannot be asked, must pass `--yes`. If `false`, the script only gets a warning.
-   */
-  readonly needsYes: boolean;
   /** Sentences about risks that the command line does not show. `--yes` does not silence them. */
   readonly cautions?: readonly string[];
-}
-
-/** Returns the question for an act that cannot be undone. */
-export function finalAct(act: FinalAct, action: string, cautions: readonly string[] = []): Question {
-  return { action, needsYes: finalActRow(act).needsYes === true, cautions };
 }
 
 /**
@@ -42,9 +32,7 @@ export async function confirm(
     if (/^y(es)?$/i.test((await ask(`This will ${text}. Continue? [y/N] `)).trim())) return;
     throw new EvenkeelError('refused', 'not confirmed, so nothing was changed');
   }
-  if (questions.some(({ needsYes }) => needsYes))
-    throw new EvenkeelError('usage', `this would ${text}: add --yes to confirm`);
-  note(`warning: this will ${text}. No terminal can answer, so it goes on: add --yes to confirm it\n`);
+  throw new EvenkeelError('usage', `this would ${text}: add --yes to confirm`);
 }
 
 /**

@@ -47,6 +47,8 @@ export interface ReplicatedBrokerOptions extends Partial<BrokerSettings> {
   readonly tlsDir?: string | undefined;
   /** With `tlsDir`: `require` by default, or `accept` to allow brokers and clients without TLS while a cluster switches. */
   readonly copyTls?: 'require' | 'accept' | undefined;
+  /** Allows a `listen` beyond loopback that does not require TLS. Anybody who reaches it can then read and write records. */
+  readonly insecure?: boolean | undefined;
   /** Further addresses to register. */
   readonly addresses?: Readonly<Record<string, string>> | undefined;
   /** Whether the broker serves `/data`. */

@@ -32,8 +32,8 @@ export interface BrokerOptions extends ConnectionOptions {
   readonly reportDeath?: boolean | undefined;
   readonly storage: BrokerStorage;
   /**
-   * Where the broker listens for other brokers; `127.0.0.1:0` by default. Without `tlsDir`, it asks for no
-   * credentials.
+   * Where the broker listens for other brokers; `127.0.0.1:0` by default. An address beyond loopback needs
+   * `tlsDir` or `insecure`.
    */
   readonly listen?: string | undefined;
   /**
@@ -45,6 +45,8 @@ export interface BrokerOptions extends ConnectionOptions {
   readonly tlsDir?: string | undefined;
   /** With `tlsDir`: `require` by default, or `accept` to allow brokers and clients without TLS while a cluster switches. */
   readonly copyTls?: 'require' | 'accept' | undefined;
+  /** Allows a `listen` beyond loopback that does not require TLS. Anybody who reaches it can then read and write records. */
+  readonly insecure?: boolean | undefined;
   /** Where clients reach your own API, by name, such as `{ service: 'http://10.0.0.7:8080' }`. Routers see these. */
   readonly addresses?: Readonly<Record<string, string>> | undefined;
   /**
@@ -93,6 +95,7 @@ const RULES: Rules<BrokerOptions> = {
   },
   tlsDir: TEXT,
   copyTls: { expected: 'require or accept', accepts: (value) => value === 'require' || value === 'accept' },
+  insecure: FLAG,
   dataApi: FLAG,
   zone: TEXT,
   weight: wholeNumber(1, 1_000),

@@ -72,7 +72,7 @@ export interface Broker {
  * follows fences and drains. It resolves once the broker has a lease; shards arrive afterwards.
  *
  * @throws {EvenkeelError} `invalid_argument` for a wrong option; `wrong_directory` if the storage is another broker's;
- *   `address_in_use`; `unreachable` after `timeoutMs`; or the cluster's refusal. Also what `storage.open` throws.
+ *   `insecure_listen`; `address_in_use`; `unreachable` after `timeoutMs`; or the cluster's refusal. Also what `storage.open` throws.
  * @example
  * const broker = await startBroker({ id: 'b1', clusterId: 'dev', storage });
  * const { offset } = await broker.append('stream:orders/0', [Buffer.from('hello')]);

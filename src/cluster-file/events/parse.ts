@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import {
   clusterFile,
+  completeResource,
   DEFAULT_MODE_MS,
   DEFAULT_PAUSE_MS,
   DEFAULT_POLICY,
@@ -14,6 +15,7 @@ import {
   patchLabels,
   policyFields,
   resourceKey,
+  resourceRow,
   resourceSettings,
   type Broker,
   type Mode,
@@ -41,7 +43,7 @@ import { parseDocument } from '../../platform/encoding/document.ts';
 import { didYouMean, similar } from '../../platform/text/similar.ts';
 import { givenSettings, invalid, withoutProblem, type Reader } from './reader.ts';
 import { checked } from '../parse.ts';
-import { checkAsLive, MANY_READERS, resourcePatchSchema } from './resources.ts';
+import { checkAsLive, MANY_READERS, resourcePatchSchema, wantedResourceSchema } from './resources.ts';
 import { brokerSchema, policyPatchSchema, resourceSchema, FILE_VALUES } from '../schema.ts';
 import { rowSchema } from '../table-schema.ts';
 import { EXTENSION_KEY } from '../usual-forms.ts';
@@ -87,7 +89,7 @@ const ACTIONS = {
   readmit: id,
   unresponsive: id,
   disk: z.strictObject({ id, health: z.enum(DISK_HEALTHS) }),
-  create: resourceSchema,
+  create: wantedResourceSchema,
   delete: z.string(),
   rename: z.strictObject({ resource: z.string(), to: z.string() }),
   setBroker: rowSchema(overridableFields, FILE_VALUES).extend({ id }),
@@ -189,7 +191,7 @@ const READERS: Record<ActionName, Reader> = {
     return { type: 'disk', broker, health };
   },
   create: (value, name) => {
-    const resource: Resource = checked(ACTIONS.create, value, name);
+    const resource = resourceRow(completeResource(checked(ACTIONS.create, value, name)));
     return { type: 'create', resource: withoutProblem(resource, name, resourceProblem(resource)) };
   },
   delete: (value, name) => ({

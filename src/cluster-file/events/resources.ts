@@ -1,9 +1,11 @@
 import * as z from 'zod';
 import { type WhatIfAction, type WhatIfRows, EventRefused } from '../../../placement/what-if/index.ts';
 import {
+  completeResource,
   KINDS,
   NEWEST_CLUSTER_VERSION,
-  newResourceFields,
+  resourceKey,
+  wantedResourceFields,
   type Resource,
 } from '../../../placement/model/index.ts';
 import {
@@ -28,8 +30,9 @@ const selecting = z.strictObject({
   all: z.literal(true).optional(),
 });
 const altering = resourcePatchSchema.extend(selecting.shape);
+export const wantedResourceSchema = z.strictObject(inputSchemas(wantedResourceFields, FILE_VALUES));
 const applying = z.strictObject({
-  resources: z.array(z.strictObject(inputSchemas(newResourceFields, FILE_VALUES))),
+  resources: z.array(wantedResourceSchema),
   prune: z.boolean().default(false),
   selector: z.string().optional(),
 });
@@ -54,7 +57,14 @@ export const MANY_READERS: Readonly<Record<ManyType, Reader>> = {
     if (!isPruning && selector !== null)
       throw invalid(name, 'a selector only says what may be deleted: give "prune" too');
     const prune = isPruning ? { kind: null, selector } : null;
-    return actionOf('apply', { type: 'applyResources', resources, prune, unchangedSince: null }, name);
+    const commandFor = (existing: WhatIfRows['resources']): ResourceCommand => ({
+      type: 'applyResources',
+      resources: resources.map((each) => completeResource(each, existing.get(resourceKey(each)))),
+      prune,
+      unchangedSince: null,
+    });
+    const changes = (rows: WhatIfRows) => computeChanges(rows, commandFor(rows.resources));
+    return withoutProblem({ type: 'apply', changes }, name, commandProblem(commandFor(new Map())));
   },
 };
 

@@ -13,6 +13,7 @@ import type { LeaderTerm } from '../leader-term.ts';
 import type { ControlOptions } from '../options.ts';
 import { isLarge } from '../outages/failover.ts';
 import { brokersToForget } from './forget.ts';
+import { dueMinimums } from './next-minimum.ts';
 import { UpkeepProposals } from './proposals.ts';
 import { SilenceWatch } from './silence.ts';
 
@@ -43,6 +44,7 @@ export class BrokerUpkeep {
   readonly #storingRefusal: UpkeepProposals;
   readonly #lengthening: UpkeepProposals;
   readonly #marking: UpkeepProposals;
+  readonly #raisingMinimums: UpkeepProposals;
   /**
    * Since when each stopping broker has been stopping, cluster time in ms. The key is `broker#incarnation`.
    */
@@ -65,6 +67,7 @@ export class BrokerUpkeep {
     this.#storingRefusal = pending('could not store the refusal of a broker');
     this.#lengthening = pending('could not allow longer leases');
     this.#marking = pending('could not store whether the broker can be reached');
+    this.#raisingMinimums = pending('could not raise minInSync');
     this.#endingModes = pending('could not end the modes of brokers');
     this.#resuming = pending('could not resume shards after the restore');
     this.#forgetting = pending('could not forget the broker');
@@ -103,6 +106,7 @@ export class BrokerUpkeep {
     this.#endModes();
     this.#resumeShards();
     this.#storeRefusal();
+    this.#raiseMinimums();
     this.#ticker.set(() => this.#tick(), liveness.tickMs);
   }
 
@@ -220,6 +224,11 @@ export class BrokerUpkeep {
   #storeRefusal(): void {
     const entry = this.#storingRefusal.isBusy ? null : this.#leaderTerm.registrations.refused.due();
     if (entry !== null) this.#storingRefusal.propose(entry, { broker: entry.broker });
+  }
+
+  #raiseMinimums(): void {
+    if (this.#raisingMinimums.isBusy) return;
+    for (const command of dueMinimums(this.#options.node.state)) this.#raisingMinimums.propose(command);
   }
 
   #forget(): void {

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { mapOf, resourceEvent, resourceRow } from '../../../placement/model/index.ts';
+import { mapOf, resourceEvent, resourceRow, withMinInSyncAdvice } from '../../../placement/model/index.ts';
 import {
   commandProblem,
   countChanges,
@@ -30,15 +30,20 @@ export type ResourceChangeItem = z.output<typeof changeItem>;
 export const changes = z.array(changeItem).optional().describe('only in a dry run; sorted by resource');
 
 /** Proposes the command, or for a dry run returns what it would change. A command for many resources counts them. */
-export function writeResources(
+export async function writeResources(
   context: RpcContext,
   command: ResourceCommand,
   asked: DryRunParams,
 ): Promise<MethodResult> {
-  if (isDryRun(asked)) return dryRun(context, command, asked);
-  return context
-    .propose(command)
-    .then(({ revision, value }) => (isOfMany(command) ? { revision, ...(value as object) } : { revision }));
+  try {
+    if (isDryRun(asked)) return await dryRun(context, command, asked);
+    const { revision, value } = await context.propose(command);
+    return isOfMany(command) ? { revision, ...(value as object) } : { revision };
+  } catch (error) {
+    if (error instanceof EvenkeelError && error.code === 'invalid_argument')
+      throw new EvenkeelError(error.code, withMinInSyncAdvice(error.message), error.data);
+    throw error;
+  }
 }
 
 function isOfMany(command: ResourceCommand): boolean {

@@ -53,6 +53,7 @@ export class RestoredWorld extends ServerWorld {
   startBroker(id: string, options: Partial<ReferenceBrokerOptions> = {}): void {
     const process = this.process(id);
     const broker = new ReferenceBroker({
+      insecure: true,
       id,
       clusterId: 'test',
       endpoints: ['n1:7401'],

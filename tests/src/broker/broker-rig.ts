@@ -16,6 +16,7 @@ export function brokerRig(options: Partial<ReferenceBrokerOptions> = {}) {
   const stops: Error[] = [];
   let chance = 0;
   const broker = new ReferenceBroker({
+    insecure: true,
     ...{ id: 'b1', clusterId: 'test', endpoints: ['n1:1'], listen: 'b1:0', dataDir: 'data' },
     ...{ copyRate: 1_000, seedRecords: 0, net, controlNet: node.net, clock, disk },
     random: { nextUint32: () => chance++ },

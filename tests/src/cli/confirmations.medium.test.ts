@@ -18,13 +18,14 @@ it.each([
   'broker remove b4',
   'shard abandon orders/0',
   'import -f cluster.json --overwrite',
-])('%s asks on a terminal, and only warns a script', async (line) => {
+])('%s asks on a terminal, and needs --yes in a script', async (line) => {
   const world = await withLostBrokers();
   expect(await world.cli(line, NO)).toMatchObject({
     code: 4,
     note: expect.stringContaining('not confirmed'),
   });
-  expect(await world.cli(line)).toMatchObject({ code: 0, note: expect.stringMatching(/^warning: .*--yes/m) });
+  expect(await world.cli(line)).toMatchObject({ code: 2, note: expect.stringContaining('add --yes') });
+  expect((await world.cli(`${line} --yes`)).code).toBe(0);
 });
 
 it('the bulk forms need --yes in a script', async () => {

@@ -15,16 +15,18 @@ const CHANGES = [
 
 const settingsOf = async (world: CliWorld) => (await world.cli('resource list')).out;
 
-it.each(CHANGES)('a terminal asks before `%s`, and a script gets a warning', async (line, files, words) => {
+it.each(CHANGES)('a terminal asks before `%s`, and a script needs --yes', async (line, files, words) => {
   const world = await CliWorld.start();
   const before = await settingsOf(world);
   const questions: string[] = [];
   const ask = async (question: string) => (questions.push(question), 'n');
   expect((await world.cli(line, { files, environment: { ask } })).code).toBe(4);
   expect([questions, await settingsOf(world)]).toEqual([[expect.stringMatching(words)], before]);
-  expect(await world.cli(line, { files })).toMatchObject({ code: 0, note: expect.stringMatching(words) });
+  expect(await world.cli(line, { files })).toMatchObject({ code: 2, note: expect.stringMatching(words) });
+  expect(await settingsOf(world)).toBe(before);
+  expect((await world.cli(`${line} --yes`, { files })).code).toBe(0);
   expect(await settingsOf(world)).not.toBe(before);
-  expect((await world.cli(line, { files })).note).not.toContain('warning');
+  expect((await world.cli(line, { files })).code).toBe(0);
 });
 
 it('an import names the exclusive owners that it ends', async () => {
@@ -78,7 +80,7 @@ it('broker dismiss asks with the finding, and ends it', async () => {
   await world.advance(10_000);
   world.killHost('b1');
   await world.advance(20_000);
-  expect((await world.cli('broker remove b1')).note).toContain(
+  expect((await world.cli('broker remove b1 --yes')).note).toContain(
     'b1 keeps 30 records aside, and health will no longer',
   );
   expect((await world.cli('broker dismiss b1')).note).toMatch(

@@ -12,6 +12,7 @@ const BROKERS = ['b1', 'b2', 'b3'];
 function startBroker(w: ServerWorld, id: string): void {
   const process = w.process(id);
   const broker = new ReferenceBroker({
+    insecure: true,
     ...{
       id,
       clusterId: 'test',

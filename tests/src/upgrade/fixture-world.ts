@@ -37,6 +37,7 @@ export async function startBrokers(world: ServerWorld): Promise<ReferenceBroker[
   for (const id of BROKERS) {
     const process = world.process(id);
     const broker = new ReferenceBroker({
+      insecure: true,
       id,
       clusterId: 'test',
       zone: id < 'b3' ? 'east' : 'west',

@@ -109,6 +109,7 @@ export class BrokerWorld extends VirtualWorld {
     const process = this.process(id);
     const client = this.clientOptions(process);
     const broker = new ReferenceBroker({
+      insecure: true,
       ...client,
       net: wrap(client.net, process),
       id,

@@ -33,7 +33,7 @@ const FILES = {
   'cluster.json': JSON.stringify(CLUSTER),
   'lopsided.json': JSON.stringify(LOPSIDED),
   'resources.yaml':
-    'resources:\n  - { name: orders, shards: 4, replicationFactor: 2 }\n  - { name: logs, shards: 1, labels: { env: test } }\n',
+    'resources:\n  - { name: orders, shards: 4, replicationFactor: 2 }\n  - { name: logs, shards: 1, replicationFactor: 1, labels: { env: test } }\n',
   'topics.txt': [
     'Topic: orders PartitionCount: 2 ReplicationFactor: 2 Configs:',
     'Topic: orders Partition: 0 Leader: 1 Replicas: 1,2 Isr: 1,2',
@@ -63,6 +63,7 @@ export class CliWorld extends ServerWorld {
     const process = this.process(id);
     this.#brokers.set(id, process);
     const broker = new ReferenceBroker({
+      insecure: true,
       ...{ id, clusterId: 'test', endpoints: ['n1:7401'], listen: `${id}:1`, dataDir: 'data' },
       ...{ copyRate: 10, seedRecords: 30, clock: process.clock, random: process.random, log: SILENT_LOGGER },
       net: this.network.netOf(process),

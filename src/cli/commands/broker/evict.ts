@@ -30,7 +30,6 @@ export function addEviction(noun: CliCommand, environment: CliEnvironment): void
       const cutOff = await cutOffWarning(session, id);
       await session.confirm({
         action: `evict ${id} and replace its ${counted(copies, 'copy', 'copies')}${although}`,
-        needsYes: true,
         cautions: cutOff === '' ? [] : [cutOff],
       });
       const answer = await client.call('broker.evict', { id, force });

@@ -2,7 +2,6 @@ import { Option } from 'commander';
 import { EvenkeelError, type ErrorCode } from '../../../errors.ts';
 import { clusterCommand, type Session } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
-import { finalAct } from '../../framework/confirm.ts';
 import { waitUntilEmpty } from './drain.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { counted } from '../../framework/output/output.ts';
@@ -45,7 +44,7 @@ export function addRemove(noun: CliCommand, environment: CliEnvironment): void {
     const { keptRecords } = (await client.call('broker.show', { id })).broker;
     const cautions =
       keptRecords === undefined ? [] : [`${keptText(id, keptRecords)}, and health will no longer name them`];
-    await confirm(finalAct('removeBroker', `remove broker ${id}`, cautions));
+    await confirm({ action: `remove broker ${id}`, cautions });
     if (options.wait === true) await waitUntilEmpty(session, id, 'the broker was not removed');
     const answer = await client.call('broker.remove', { id, force: options.force });
     done(`removed ${id}`, { ...answer, removed: [id] }, [id]);
@@ -66,7 +65,7 @@ export function addDismiss(noun: CliCommand, environment: CliEnvironment): void 
     const { findings } = await client.call('broker.dismiss', { id, dryRun: true });
     // Without findings there is nothing to confirm, and the call fails with the cluster's explanation.
     if (findings.length > 0)
-      await confirm(finalAct('dismiss', `make health forget that ${findings.join(', and that ')}`));
+      await confirm({ action: `make health forget that ${findings.join(', and that ')}` });
     done(
       `dismissed the records of ${id}; its directories are unchanged`,
       await client.call('broker.dismiss', { id }),
@@ -86,12 +85,9 @@ async function removeGone({ client, confirm, done, environment }: Session): Prom
     ({ lifecycle, evicted }) => lifecycle === 'down' || (lifecycle === 'left' && !evicted),
   );
   const empty = gone.filter(({ copies, keptRecords }) => copies === 0 && keptRecords === undefined);
-  await confirm(
-    finalAct(
-      'removeBrokers',
-      `remove the brokers that are gone and have no copies (${empty.map(({ id }) => id).join(', ') || 'none'})`,
-    ),
-  );
+  await confirm({
+    action: `remove the brokers that are gone and have no copies (${empty.map(({ id }) => id).join(', ') || 'none'})`,
+  });
   let answer = { revision, term, leaderId };
   const removed: string[] = [];
   for (const { id, incarnation, copies, keptRecords } of gone) {

@@ -29,6 +29,7 @@ interface RunOptions extends Partial<BrokerSettings> {
   readonly advertise?: string;
   readonly tlsDir?: string;
   readonly copyTls?: 'require' | 'accept';
+  readonly insecure?: true;
   readonly probeListen?: string;
   readonly label?: Record<string, string>;
   readonly copyRate?: number;
@@ -69,6 +70,7 @@ export function addBrokerRun(noun: CliCommand, environment: CliEnvironment): voi
         'with --tls-dir: require TLS (default), or also accept brokers and clients without it',
       ).choices(['require', 'accept']),
     )
+    .option('--insecure', 'allow a --listen beyond loopback that does not require TLS')
     .option('--zone <zone>', 'zone of the broker (a zone of its own)')
     .option('--max-shards <n>', 'the most copies on the broker (no limit)', parseCount)
     .option('--weight <n>', 'its share of leaders and copies, relative to other brokers (1)', parseCount)
@@ -170,6 +172,7 @@ async function runBroker(command: CliCommand, environment: CliEnvironment): Prom
     advertise,
     tlsDir: options.tlsDir,
     copyTls: options.copyTls,
+    insecure: options.insecure,
     ...connection,
     net,
     controlNet: connection.net,

@@ -5,7 +5,7 @@ import { EvenkeelError } from '../../../errors.ts';
 import { createSystemRandom } from '../../../platform/random.ts';
 import { parseCount } from '../../framework/arguments.ts';
 import type { CliCommand } from '../../framework/command.ts';
-import { confirm, finalAct } from '../../framework/confirm.ts';
+import { confirm } from '../../framework/confirm.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { counted, outputOption, table, type Column, type View } from '../../framework/output/output.ts';
 import { print } from '../../framework/output/print.ts';
@@ -74,7 +74,7 @@ function addDeleteKept(noun: CliCommand, environment: CliEnvironment): void {
       const kept = records.dropped.filter((log) => log.kept);
       const chosen = shard === undefined ? kept : selectCopies(kept, { shard });
       if (chosen.length > 0)
-        await confirm(command, environment, [finalAct('deleteKept', `delete ${sizeText(chosen)} for good`)]);
+        await confirm(command, environment, [{ action: `delete ${sizeText(chosen)} for good` }]);
       await records.deleteDropped(chosen);
       return chosen;
     });

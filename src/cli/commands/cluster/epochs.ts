@@ -4,7 +4,6 @@ import { counted } from '../../../platform/text/counted.ts';
 import { parseCount } from '../../framework/arguments.ts';
 import { clusterCommand, type Session } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
-import { finalAct } from '../../framework/confirm.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 
 const NEEDS_64_BITS = 'Every store of yours that keeps epochs or generations needs 64 bits for them';
@@ -39,7 +38,7 @@ export function addEpochs(cluster: CliCommand, environment: CliEnvironment): voi
 async function widen({ client, confirm, done }: Session): Promise<void> {
   const { source } = await client.call('cluster.epochs');
   if (source === 'counter')
-    await confirm(finalAct('raiseEpochs', 'give new epochs 15 digits for good', [NEEDS_64_BITS]));
+    await confirm({ action: 'give new epochs 15 digits for good', cautions: [NEEDS_64_BITS] });
   done('new epochs come from the clock', await client.call('cluster.epochs.widen'));
 }
 
@@ -49,7 +48,7 @@ async function raise({ client, confirm, done }: Session, above: number): Promise
     'Each shard with a lower epoch pauses while its owner opens it again',
     ...(highest <= MAX_INT32 && above >= MAX_INT32 ? [NEEDS_64_BITS] : []),
   ];
-  await confirm(finalAct('raiseEpochs', `raise all epochs above ${above} for good`, cautions));
+  await confirm({ action: `raise all epochs above ${above} for good`, cautions });
   const answer = await client.call('cluster.epochs.raise', { above });
   done(`raised the epochs of ${counted(answer.shards, 'shard')} above ${above}`, answer);
 }

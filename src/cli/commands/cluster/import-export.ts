@@ -1,7 +1,7 @@
 import { resourceKey } from '../../../../placement/model/fields/names.ts';
 import type { AdminClient } from '../../../client/index.ts';
 import type { Assignment, Broker, ClusterFile, Resource } from '../../../../placement/model/index.ts';
-import { finalAct, type Question } from '../../framework/confirm.ts';
+import { type Question } from '../../framework/confirm.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import type { StagedImportItem } from '../../../wire/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
@@ -147,15 +147,14 @@ async function overwriteQuestions(
   const wanted = new Map(resources.map((row) => [resourceKey(row), row]));
   if (discardRecords) {
     const action = `delete all records, and replace every broker, resource and assignment with those of ${source}`;
-    return [finalAct('discardRecords', action, cutOffCautions(items))];
+    return [{ action, cautions: cutOffCautions(items) }];
   }
   const missing = items.filter((row) => !wanted.has(resourceKey(row)));
   return [
-    finalAct(
-      'overwrite',
-      `replace the policy and the resources with those of ${source}`,
-      cutOffCautions(missing),
-    ),
+    {
+      action: `replace the policy and the resources with those of ${source}`,
+      cautions: cutOffCautions(missing),
+    },
     ...finalQuestions(items.map((before) => ({ before, after: wanted.get(resourceKey(before)) ?? before }))),
   ];
 }

@@ -1,7 +1,6 @@
 import type { GroupMember, MemberChanged, WaitingMember } from '../../../node/index.ts';
 import { EvenkeelError, type ErrorCode } from '../../../errors.ts';
 import { clusterCommand, viewCommand, type Session } from '../../framework/cluster-command.ts';
-import { finalAct } from '../../framework/confirm.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { table, type Column } from '../../framework/output/output.ts';
 import type { CliCommand } from '../../framework/command.ts';
@@ -52,7 +51,7 @@ export function defineMember(member: CliCommand, environment: CliEnvironment): v
       .example('member remove n3'),
     environment,
     async (session, _options, [id = '']) => {
-      await session.confirm(finalAct('removeMember', `remove member ${id}`));
+      await session.confirm({ action: `remove member ${id}` });
       report(session, `removed ${id}`, await session.client.call('member.remove', { id }));
     },
   );

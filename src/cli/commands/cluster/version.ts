@@ -4,7 +4,6 @@ import { rangeText } from '../../../version.ts';
 import { NARROW_EPOCHS } from '../../../views/epochs-text.ts';
 import { clusterCommand } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
-import { finalAct } from '../../framework/confirm.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { table, type Column } from '../../framework/output/output.ts';
 
@@ -40,7 +39,7 @@ export function addVersion(cluster: CliCommand, environment: CliEnvironment): vo
       if (chosen === 'raise' || chosen === 'release') {
         const { version, possible } = await client.call('cluster.version');
         const action = `raise the cluster version to ${possible} for good, so that no node can go back to an older release`;
-        if ((possible ?? version) > version) await confirm(finalAct('raiseVersion', action));
+        if ((possible ?? version) > version) await confirm({ action });
       }
       if (chosen !== undefined) {
         const answer = await client.call(`cluster.version.${chosen}`);

@@ -9,18 +9,18 @@ import { resourceText } from '../../framework/output/output.ts';
 import { dryRunOption, withClusterWait } from '../../framework/wait/wait.ts';
 import { waitIfAsked } from '../../framework/wait/placed.ts';
 import { changeMany, previewRules, showPreview } from './changes.ts';
-import { finalQuestions } from './questions.ts';
+import { copyNotes, finalQuestions } from './questions.ts';
 import { settingsOf, withSettings } from './settings.ts';
 import { addVerb, targetOf, withTarget } from './verb.ts';
 
 /** The settings whose change may move many shards, or cannot be undone. */
-const PREVIEWED = ['constraints', 'leaderZones', 'shards', 'exclusive'] as const;
+const PREVIEWED = ['constraints', 'leaderZones', 'shards', 'replicationFactor', 'exclusive'] as const;
 
 export function addAlter(noun: CliCommand, environment: CliEnvironment): void {
   const command = addVerb(
     noun,
     'alter [resource]',
-    'orders --shards 24',
+    'orders --shards 24 --yes',
     'orders --label team=web --label old-',
     'orders --require disk=ssd --leader-zones a,b --dry-run',
     '--selector team=web --replication-factor 3 --wait',
@@ -66,14 +66,17 @@ async function alter(session: Session, patch: ResourcePatch, done: string): Prom
   const callDryRun = (how: { dryRun: true }) =>
     client.call('resource.alter', { ...target, ...patch, ...how });
   if (dryRun) return showPreview(session, callDryRun);
+  let notes: string[] = [];
   if (PREVIEWED.some((setting) => patch[setting] !== undefined)) {
     const preview = await callDryRun({ dryRun: true });
     await previewRules(session, preview, callDryRun);
     await session.confirm(...finalQuestions(preview.changes ?? []));
+    notes = copyNotes(preview.changes ?? []);
   }
   const key = resourceKey(target);
   session.done(`${done} ${resourceText(key)}`, await client.call('resource.alter', { ...target, ...patch }), [
     key,
   ]);
+  for (const line of notes) session.environment.note(`${line}\n`);
   return waitIfAsked(session, [key]);
 }

@@ -1,4 +1,5 @@
 import { resourceKey } from '../../../../placement/model/fields/names.ts';
+import { completeResource } from '../../../../placement/model/resource/copies.ts';
 import type { ListedResource } from '../../../cluster-file/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { sourceOf } from '../../../platform/encoding/text-file.ts';
@@ -42,7 +43,12 @@ export function defineApply(command: CliCommand, environment: CliEnvironment): v
   clusterCommand(command, environment, async (session, { file, prune, selector }: ApplyOptions) => {
     const all = prune && selector === undefined;
     const listed = await readFiles(environment, file);
-    const resources = listed.map(({ resource }) => resource);
+    // A node of the previous release would reset what the file leaves out, so the command fills that in itself.
+    const { items, revision } = await session.client.call('resource.list');
+    const existing = new Map(items.map((row) => [resourceKey(row), row]));
+    const resources = listed.map(({ resource }) =>
+      completeResource(resource, existing.get(resourceKey(resource))),
+    );
     const bytes = Buffer.byteLength(JSON.stringify(resources));
     if (bytes > MAX_LIST_BYTES) {
       throw new EvenkeelError(
@@ -54,7 +60,7 @@ export function defineApply(command: CliCommand, environment: CliEnvironment): v
       session,
       (how) =>
         session.client
-          .call('resources.apply', { resources, prune, selector, all, ...how })
+          .call('resources.apply', { resources, prune, selector, all, ...how, unchangedSince: revision })
           .catch((error: unknown) => {
             throw withLine(error, listed);
           }),

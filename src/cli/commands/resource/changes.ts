@@ -3,7 +3,7 @@ import type { ResourceChangeItem } from '../../../wire/index.ts';
 import type { Session } from '../../framework/cluster-command.ts';
 import { counted, resourceText } from '../../framework/output/output.ts';
 import { previewLines, notePreview, withPreview, type DryRun } from '../placement/preview.ts';
-import { finalQuestions, omissionQuestions } from './questions.ts';
+import { copyNotes, finalQuestions, weakeningQuestions } from './questions.ts';
 
 /** The values of the fields that a row may lack, where that is not `null`. */
 const IF_ABSENT: Partial<Resource> = { protected: false, exclusive: true, minInSync: 1 };
@@ -11,6 +11,7 @@ const IF_ABSENT: Partial<Resource> = { protected: false, exclusive: true, minInS
 /** The answer of a dry run. */
 export interface DryRunAnswer {
   readonly revision: number;
+  readonly warning?: string | undefined;
   readonly changes?: readonly ResourceChangeItem[] | undefined;
 }
 
@@ -63,12 +64,14 @@ export async function changeMany(
   }
   for (const change of changes) session.environment.note(`to ${changeText(change)}\n`);
   await previewRules(session, preview, call);
-  await session.confirm(...finalQuestions(changes), ...(isFromFile ? omissionQuestions(changes) : []));
+  await session.confirm(...finalQuestions(changes), ...(isFromFile ? weakeningQuestions(changes) : []));
   const answer = changes.length === 0 ? preview : await call({ unchangedSince: revision });
   const counts = (['created', 'altered', 'deleted'] as const).flatMap((what) =>
     answer[what] ? `${what} ${counted(answer[what], 'resource')}` : [],
   );
   session.done(counts.join(', ') || 'nothing to change', { ...answer, changes }, keys);
+  for (const line of copyNotes(changes)) session.environment.note(`${line}\n`);
+  if (answer.warning !== undefined) session.environment.note(`warning: ${answer.warning}\n`);
   return keys;
 }
 

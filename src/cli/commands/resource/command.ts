@@ -3,7 +3,6 @@ import type { ResourceItem } from '../../../wire/index.ts';
 import { resourceArgument } from '../../framework/arguments.ts';
 import { clusterCommand, viewCommand } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
-import { finalAct } from '../../framework/confirm.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import {
   counted,
@@ -36,6 +35,7 @@ const COLUMNS: readonly Column<ResourceItem>[] = [
 /** The columns that a table has only if one of its resources uses that setting. */
 const RARE_COLUMNS: readonly (Column<ResourceItem> & { readonly usual?: boolean })[] = [
   { name: 'MIN IN SYNC', cell: ({ minInSync }) => minInSync ?? null },
+  { name: 'NEXT MIN IN SYNC', cell: ({ nextMinInSync }) => nextMinInSync ?? null },
   { name: 'CONSTRAINTS', cell: ({ constraints }) => (constraints ? constraintsText(constraints) : null) },
   { name: 'LEADER ZONES', cell: ({ leaderZones }) => (leaderZones ? leaderZones.join(',') || 'any' : null) },
   { name: 'EXCLUSIVE', cell: ({ exclusive }) => exclusive ?? true, usual: true },
@@ -123,7 +123,7 @@ function addDelete(noun: CliCommand, environment: CliEnvironment): void {
     await client.call('resource.delete', { ...seen, dryRun: true });
     const key = resourceKey(target);
     const action = `delete ${key} and the records of its ${counted(shards, 'shard')}`;
-    await session.confirm(finalAct('delete', action, cutOffCautions([resource])));
+    await session.confirm({ action, cautions: cutOffCautions([resource]) });
     session.done(`deleted ${key}`, await client.call('resource.delete', seen), [key]);
     return waitIfAsked(session);
   });

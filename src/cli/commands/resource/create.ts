@@ -1,6 +1,7 @@
 import { whyNoNewCopies } from '../../../../placement/model/broker/eligibility.ts';
 import { hasWorkerLabel, workerLabel, worksOn } from '../../../../placement/model/broker/workers.ts';
 import { resourceKey, splitShard } from '../../../../placement/model/fields/names.ts';
+import { newCopies } from '../../../../placement/model/resource/copies.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { parseCount, resourceArgument } from '../../framework/arguments.ts';
 import { clusterCommand, type Session } from '../../framework/cluster-command.ts';
@@ -24,7 +25,12 @@ interface CreateOptions extends TargetOptions, WaitOptions {
 }
 
 export function addCreate(noun: CliCommand, environment: CliEnvironment): void {
-  const create = addVerb(noun, 'create <name>', 'orders --shards 12 --replication-factor 3 --wait')
+  const create = addVerb(
+    noun,
+    'create <name>',
+    'orders --shards 12 --wait',
+    'trial --shards 1 --replication-factor 1',
+  )
     .description(`create a ${noun.name()}`)
     .requiredOption('--shards <n>', 'number of shards', parseCount);
   withSettings(create)
@@ -46,13 +52,16 @@ export function addCreate(noun: CliCommand, environment: CliEnvironment): void {
     const key = resourceKey(named);
     const settings = settingsOf(create);
     const brokers = { ...settings.constraints?.brokers, ...workerLabel(key, shards) };
+    const durable = !ephemeral && !workers;
     const resource = {
       ...named,
       ...settings,
       ...(workers && { constraints: { ...settings.constraints, brokers } }),
       shards,
       labels,
-      durable: !ephemeral && !workers,
+      durable,
+      // A node of the previous release would make one copy, so the defaults are sent.
+      ...newCopies({ ...settings, durable }),
       ...(protect && { protected: true }),
     };
     const callDryRun = (how: { dryRun: true }) => client.call('resource.create', { ...resource, ...how });
@@ -67,13 +76,11 @@ export function addCreate(noun: CliCommand, environment: CliEnvironment): void {
     const closed = items.filter((row) => row.lifecycle === 'live' && whyNoNewCopies(row) !== null);
     const answer = await client.call('resource.create', resource);
     session.done(`created ${resourceText(key)}: ${counted(shards, 'shard')}`, answer, [key]);
-    const { replicationFactor = 1 } = resource;
-    if (workers || all === null) {
-      if (workers && live === 0) environment.note('its shards are placed once a worker names it\n');
-    } else if (live < replicationFactor) {
-      const lack = `each shard wants ${counted(replicationFactor, 'copy', 'copies')}, but the cluster has ${counted(live, 'live broker')}`;
-      environment.note(`warning: ${lack}; the cluster is unhealthy until more brokers run\n`);
-    } else if (live - closed.length < replicationFactor) {
+    if (answer.warning !== undefined) {
+      environment.note(`warning: ${answer.warning}\n`);
+    } else if (workers) {
+      if (live === 0) environment.note('its shards are placed once a worker names it\n');
+    } else if (closed.length > 0 && live - closed.length < resource.replicationFactor) {
       const named = closed.map((row) => `${row.id} (${whyNoNewCopies(row)})`).join(', ');
       environment.note(`warning: its shards lack copies while nothing new is put on ${named}\n`);
     }

@@ -2,9 +2,10 @@
 import { resourceKey } from '../../../../placement/model/fields/names.ts';
 import { findFinalActs, protectionProblem, type FinalAct } from '../../../../placement/model/final-acts.ts';
 import type { Resource } from '../../../../placement/model/index.ts';
+import { SAFE_COPIES, SAFE_MIN_IN_SYNC } from '../../../../placement/model/resource/copies.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { firstOf } from '../../../platform/text/lists.ts';
-import { finalAct, type Question } from '../../framework/confirm.ts';
+import { type Question } from '../../framework/confirm.ts';
 import { counted, resourceText } from '../../framework/output/output.ts';
 
 /** A resource before and after a change. `null` means that it does not exist. */
@@ -41,19 +42,16 @@ export function finalQuestions(changes: readonly Change[]): Question[] {
   const shared = named('endExclusivity');
   const grown = named('addShards');
   return [
-    deleted.length > 0 && finalAct('deleteMany', deletion, cutOffCautions(deleted)),
-    shared !== '' &&
-      finalAct(
-        'endExclusivity',
-        `end the exclusive owners of ${shared} for good, so that a shard may have two owners`,
-      ),
-    grown !== '' &&
-      finalAct('addShards', `add shards to ${grown} for good, so that some keys belong to other shards`),
+    deleted.length > 0 && { action: deletion, cautions: cutOffCautions(deleted) },
+    shared !== '' && {
+      action: `end the exclusive owners of ${shared} for good, so that a shard may have two owners`,
+    },
+    grown !== '' && { action: `add shards to ${grown} for good, so that some keys belong to other shards` },
   ].filter((question) => question !== false);
 }
 
-/** Returns the confirmations for what a file changes merely by leaving a setting out. */
-export function omissionQuestions(changes: readonly Change[]): Question[] {
+/** Returns the confirmations for what a file does to the safety of records. The command line does not show that. */
+export function weakeningQuestions(changes: readonly Change[]): Question[] {
   let copies = 0;
   const lowered: string[] = [];
   for (const { before, after } of alterations(changes)) {
@@ -63,9 +61,38 @@ export function omissionQuestions(changes: readonly Change[]): Question[] {
     if (to < from) lowered.push(`${nameOf(before)} from ${from} to ${to}`);
   }
   return [
-    copies > 0 && { action: `drop ${counted(copies, 'copy', 'copies')}`, needsYes: true },
-    lowered.length > 0 && { action: `lower minInSync of ${firstOf(lowered)}`, needsYes: false },
+    copies > 0 && { action: `drop ${counted(copies, 'copy', 'copies')}` },
+    lowered.length > 0 && { action: `lower minInSync of ${firstOf(lowered)}` },
   ].filter((question) => question !== false);
+}
+
+/** Returns the lines that say what a new replication factor means for appends. */
+export function copyNotes(changes: readonly Change[]): string[] {
+  const named = (fits: (change: Alteration) => boolean): string =>
+    firstOf(
+      alterations(changes)
+        .filter(fits)
+        .map(({ after }) => nameOf(after)),
+    );
+  const isRaised = ({ before, after }: Alteration): boolean =>
+    after.durable &&
+    after.replicationFactor > Math.max(before.replicationFactor, SAFE_COPIES - 1) &&
+    after.minInSync === undefined;
+  const due = named((change) => isRaised(change) && change.after.nextMinInSync !== undefined);
+  const held = named((change) => isRaised(change) && change.after.nextMinInSync === undefined);
+  const tight = named(
+    ({ before, after }) =>
+      after.replicationFactor < before.replicationFactor &&
+      after.replicationFactor > 1 &&
+      after.minInSync === after.replicationFactor,
+  );
+  return [
+    due && `${due} gets minInSync ${SAFE_MIN_IN_SYNC} once every shard has so many copies in sync`,
+    held &&
+      `warning: the cluster version is too low to raise minInSync by itself, so give ${held} --min-in-sync ${SAFE_MIN_IN_SYNC} once the new copies are in sync`,
+    tight &&
+      `warning: ${tight} refuses appends whenever one of its brokers is away, unless you lower --min-in-sync too`,
+  ].filter((line) => line !== '');
 }
 
 /**

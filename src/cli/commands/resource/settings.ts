@@ -35,8 +35,16 @@ export function withSettings(command: CliCommand): CliCommand {
   const isNew = command.name() === 'create';
   const policies = ['broker', 'zone', 'majority', ...(isNew ? [] : ['default'])];
   command
-    .option('--replication-factor <n>', `copies of each shard${isNew ? ' (1)' : ''}`, parseCount)
-    .option('--min-in-sync <n>', `refuse appends with fewer copies in sync${isNew ? ' (1)' : ''}`, parseCount)
+    .option(
+      '--replication-factor <n>',
+      `copies of each shard${isNew ? ' (3; 1 if ephemeral)' : ''}`,
+      parseCount,
+    )
+    .option(
+      '--min-in-sync <n>',
+      `refuse appends with fewer copies in sync${isNew ? ' (2 if durable with three copies or more, else 1)' : ''}`,
+      parseCount,
+    )
     .option(
       '--no-exclusive',
       'owners serve while the nodes are unreachable, and fail over within a second when their process dies (about 7 s when their machine falls silent); a shard may have two for a while; cannot be undone',

@@ -4,7 +4,6 @@ import { EvenkeelError } from '../../../errors.ts';
 import { parseDuration } from '../../framework/arguments.ts';
 import { clusterCommand, viewCommand } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
-import { finalAct } from '../../framework/confirm.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { table, type Column } from '../../framework/output/output.ts';
 import { limitedTo, resourcesOption } from './limit.ts';
@@ -52,7 +51,7 @@ export function defineToken(token: CliCommand, environment: CliEnvironment): voi
           `warning: ${name} is the last admin token; a new one then needs an admin's certificate or JWT, or a restart with a new --admin-verifier-file\n`,
         );
       }
-      await confirm(finalAct('revokeToken', `revoke the token ${name}`));
+      await confirm({ action: `revoke the token ${name}` });
       done(`the token ${name} is revoked`, await client.call('security.token.revoke', { name }));
     },
   );

@@ -7,7 +7,7 @@ import type { AdminClient, AdminParams, AdminResult } from '../../../client/inde
 import { EvenkeelError, notFound } from '../../../errors.ts';
 import { WITHOUT_QUORUM } from '../../../views/condition-text.ts';
 import { parseCount, resourceArgument } from '../../framework/arguments.ts';
-import { finalAct, questionText } from '../../framework/confirm.ts';
+import { questionText } from '../../framework/confirm.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { clusterCommand, viewCommand, type Session } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
@@ -108,9 +108,10 @@ function addAdopt(noun: CliCommand, environment: CliEnvironment): void {
       [shard = ''],
     ) => {
       const preview = await client.call('shard.adopt', { shard, from, expectedGeneration, dryRun: true });
-      const question = finalAct('adopt', `make ${from} the leader of ${preview.shard}: ${preview.loss}`, [
-        KEPT_ASIDE,
-      ]);
+      const question = {
+        action: `make ${from} the leader of ${preview.shard}: ${preview.loss}`,
+        cautions: [KEPT_ASIDE],
+      };
       if (dryRun === true)
         return show({ data: preview, text: () => `this would ${questionText([question])}` });
       await confirm(question);
@@ -151,7 +152,7 @@ function addAbandon(noun: CliCommand, environment: CliEnvironment): void {
       if (protection !== null) throw new EvenkeelError('refused', protection);
       const cutOff = resource.exclusive === false && resource.durable ? [cutOffText(assignment.leader)] : [];
       const action = `give up all records of ${assignment.shard}, also those on copies that are behind${instead}`;
-      await confirm(finalAct('abandon', action, [KEPT_ASIDE, ...cutOff]));
+      await confirm({ action, cautions: [KEPT_ASIDE, ...cutOff] });
       const answer = await client.call('shard.abandon', { shard, expectedGeneration });
       done(`abandoned the log of ${shard}`, answer);
     },

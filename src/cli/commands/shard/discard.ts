@@ -1,6 +1,6 @@
 import { clusterCommand } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
-import { finalAct, questionText } from '../../framework/confirm.ts';
+import { questionText } from '../../framework/confirm.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 
 export function addDiscard(noun: CliCommand, environment: CliEnvironment): void {
@@ -14,10 +14,9 @@ export function addDiscard(noun: CliCommand, environment: CliEnvironment): void 
     environment,
     async ({ client, confirm, done, show }, { dryRun }: { dryRun?: true }, [shard = '']) => {
       const preview = await client.call('shard.discardUnsaved', { shard, dryRun: true });
-      const question = finalAct(
-        'discardUnsaved',
-        `make ${preview.broker} give up the changes of each key of ${preview.shard} whose save fails`,
-      );
+      const question = {
+        action: `make ${preview.broker} give up the changes of each key of ${preview.shard} whose save fails`,
+      };
       if (dryRun) return show({ data: preview, text: () => `this would ${questionText([question])}` });
       await confirm(question);
       const answer = await client.call('shard.discardUnsaved', { shard });

@@ -1,4 +1,5 @@
 import { EvenkeelError } from '../../../errors.ts';
+import { isLoopback, parseAddress } from '../../../platform/net/address.ts';
 import type { Connection, Listener, ListenOptions, ListenTls, Net } from '../../../platform/net/net.ts';
 import { RefusalLog } from '../../../platform/net/refusal-log.ts';
 import { messageOf } from '../../../platform/thrown.ts';
@@ -15,7 +16,7 @@ const MAX_REASON_LENGTH = 300;
 
 type PortOptions = Pick<
   ReplicatedBrokerOptions,
-  'id' | 'clusterId' | 'net' | 'clock' | 'log' | 'tlsDir' | 'copyTls'
+  'id' | 'clusterId' | 'net' | 'clock' | 'log' | 'listen' | 'tlsDir' | 'copyTls' | 'insecure'
 >;
 
 /**
@@ -37,6 +38,7 @@ export class BrokerPort {
   constructor(options: PortOptions) {
     if (options.copyTls !== undefined && options.tlsDir === undefined)
       throw new EvenkeelError('invalid_argument', 'copyTls (--copy-tls) needs tlsDir (--tls-dir)');
+    checkProtected(options);
     this.#options = options;
     this.#refusals = new RefusalLog('broker', { clock: options.clock, logger: options.log });
   }
@@ -133,6 +135,19 @@ export class BrokerPort {
       check: (certificate) => ownerProblem(certificate, clusterId, broker),
     };
   }
+}
+
+/** The port takes no tokens, so only TLS keeps strangers from reading and appending. */
+function checkProtected({ listen, tlsDir, copyTls, insecure }: PortOptions): void {
+  // An address that cannot be parsed is left to the listener, whose error says what is wrong with it.
+  if (insecure === true || isLoopback(listen) || parseAddress(listen) === null) return;
+  if (tlsDir !== undefined && copyTls !== 'accept') return;
+  const remedy = tlsDir === undefined ? 'give tlsDir (--tls-dir)' : 'require TLS with copyTls (--copy-tls)';
+  throw new EvenkeelError(
+    'insecure_listen',
+    `anybody who reaches ${listen} could read and write the broker's records: ${remedy}, listen on 127.0.0.1, or ` +
+      'give insecure (--insecure) if the network is trusted',
+  );
 }
 
 async function openKeys(directory: string, { id, clusterId, clock, log }: PortOptions): Promise<WatchedKeys> {

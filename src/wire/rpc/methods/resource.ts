@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import {
   compareStrings,
+  completeResource,
   isServing,
   resourceKey,
   resourceRow,
@@ -9,6 +10,7 @@ import {
 import { isForWorkers, selects, type Selection } from '../../../command/index.ts';
 import { notFound, EvenkeelError } from '../../../errors.ts';
 import type { ResourceRow } from '../../../state/index.ts';
+import { brokerShortage, warning } from '../broker-shortage.ts';
 import { dryRunParams, previewSchema } from '../preview.ts';
 import { changes, patchIn, writeResources } from '../resource-writes.ts';
 import {
@@ -90,10 +92,13 @@ const create = defineWrite({
   name: 'resource.create',
   summary: 'Creates a stream or cache; the next pass places its shards',
   params: { ...newResourceParams, ...dryRunParams },
-  answer: { changes, price: previewSchema },
+  answer: { changes, price: previewSchema, warning },
   http: { verb: 'POST', path: '/resources' },
-  handler: (context, params) =>
-    writeResources(context, { type: 'createResource', resource: resourceRow(params) }, params),
+  async handler(context, params) {
+    const resource = resourceRow(completeResource(params));
+    const answer = await writeResources(context, { type: 'createResource', resource }, params);
+    return { ...answer, ...brokerShortage(context.node.state, [resource]) };
+  },
 });
 
 const alter = defineWrite({
@@ -211,7 +216,7 @@ const apply = defineWrite({
       .array(z.strictObject(newResourceParams))
       .readonly()
       .describe(
-        'the resources as they should be; a field that is left out gets its default, except `protected` and `exclusive`',
+        'the resources as they should be; a field that is left out gets its default, but an existing resource keeps its `replicationFactor`, `minInSync`, `zonePolicy`, `constraints`, `protected` and `exclusive`',
       ),
     prune: z
       .boolean()
@@ -219,9 +224,9 @@ const apply = defineWrite({
       .describe('also delete the selected resources that the list lacks; needs the role `admin`'),
     ...manyParams,
   },
-  answer: manyAnswer,
+  answer: { ...manyAnswer, warning },
   http: { verb: 'PUT', path: '/resources' },
-  handler(context, { resources, ...params }) {
+  async handler(context, { resources: wanted, ...params }) {
     if (!params.prune && (params.all || (params.selector ?? params.kind) !== undefined)) {
       throw new EvenkeelError(
         'invalid_argument',
@@ -232,8 +237,14 @@ const apply = defineWrite({
     if (params.prune && !params.dryRun)
       context.authorization.require('admin', { method: 'resources.apply with prune' });
     const prune = params.prune ? selectionIn(params) : null;
-    const unchangedSince = params.unchangedSince ?? null;
-    return writeResources(context, { type: 'applyResources', resources, prune, unchangedSince }, params);
+    await context.authorization.readBarrier(context.remainingMs());
+    const { state } = context.node;
+    const resources = wanted.map((each) => completeResource(each, state.resources.get(resourceKey(each))));
+    const created = resources.filter((each) => !state.resources.has(resourceKey(each)));
+    // The entry repeats settings that were read just now, so it must not undo a change that comes in between.
+    const unchangedSince = Math.min(params.unchangedSince ?? Infinity, state.revision);
+    const command = { type: 'applyResources', resources, prune, unchangedSince } as const;
+    return { ...(await writeResources(context, command, params)), ...brokerShortage(state, created) };
   },
 });
 

@@ -6,7 +6,7 @@ import {
   KINDS,
   layoutFields,
   moveFields,
-  newResourceFields,
+  wantedResourceFields,
   overrideFields,
   policyFields,
   resourceFields,
@@ -99,7 +99,7 @@ export const stepRowSchema = rowSchema(stepFields, VALUES);
 export const historyRowSchema = rowSchema(historyEventFields, VALUES).meta({ id: 'HistoryEvent' });
 
 /** The parameters that create a resource. */
-export const newResourceParams = inputSchemas(newResourceFields, VALUES);
+export const newResourceParams = inputSchemas(wantedResourceFields, VALUES);
 export const resourcePatchParams = {
   ...rowSchema(resourceSettings, VALUES).partial().shape,
   labels: labelPatchSchema.optional().describe('labels to set; `null` removes one'),

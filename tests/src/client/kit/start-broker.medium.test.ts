@@ -16,7 +16,7 @@ describe("brokers on the kit, with an author's storage", () => {
 
   async function start(id: string, storage = new MemoryStorage(), options: Partial<BrokerOptions> = {}) {
     const process = w.process(id);
-    const place = { ...w.clientOptions(process), clusterId: 'test', listen: `${id}:1` };
+    const place = { ...w.clientOptions(process), clusterId: 'test', listen: `${id}:1`, insecure: true };
     const broker = await w.outcome(startBroker({ ...place, id, storage, log: QUIET, ...options }));
     return { ...broker, storage, process };
   }

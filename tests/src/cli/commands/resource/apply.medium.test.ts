@@ -33,25 +33,25 @@ it.each(['stream delete orders', 'stream delete --all'])(
   },
 );
 
-it('apply asks before a file that leaves the replication factor out drops copies', async () => {
+it('apply asks before a file drops copies', async () => {
   const world = await CliWorld.start();
-  const files = { 'r.yaml': 'resources: [{ name: orders, shards: 3 }]' };
+  const files = { 'r.yaml': 'resources: [{ name: orders, shards: 3, replicationFactor: 1 }]' };
   expect((await world.cli('apply -f r.yaml', { files })).note).toContain('would drop 3 copies: add --yes');
   expect((await world.cli('apply -f r.yaml --prune --yes', { files })).code).toBe(0);
   expect((await world.cli('resource list -o name')).out).toBe('stream:orders\n');
 });
 
-it('apply asks before it lowers minInSync, and only warns a script', async () => {
+it('apply asks before it lowers minInSync, and a script needs --yes', async () => {
   const world = await CliWorld.start();
   await world.cli('resource alter orders --min-in-sync 2');
-  const files = { 'r.yaml': 'resources: [{ name: orders, shards: 3, replicationFactor: 2 }]' };
+  const files = { 'r.yaml': 'resources: [{ name: orders, shards: 3, replicationFactor: 2, minInSync: 1 }]' };
   const questions = [];
   const ask = async (question) => (questions.push(question), 'n');
   expect((await world.cli('apply -f r.yaml', { files, environment: { ask } })).code).toBe(4);
   expect(questions).toEqual([expect.stringContaining('lower minInSync of orders from 2 to 1')]);
   expect(await world.cli('apply -f r.yaml', { files })).toMatchObject({
-    code: 0,
-    note: expect.stringMatching(/minInSync 2 -> 1\nwarning: this will lower minInSync of orders/),
+    code: 2,
+    note: expect.stringMatching(/minInSync 2 -> 1\n.*this would lower minInSync of orders/),
   });
 });
 

@@ -59,6 +59,7 @@ async function follower(keys: Keys | null, copyTls?: 'accept') {
   const port = new BrokerPort({
     id: 'b2',
     clusterId: 'test',
+    listen: '127.0.0.1:0',
     net,
     clock: createSystemClock(),
     log: loggerInto(lines),

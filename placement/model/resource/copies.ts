@@ -1,0 +1,57 @@
+// How many copies a resource gets, and how many of them an append needs, if the caller does not say.
+import type { Resource } from './resource.ts';
+
+/** The copies of a new durable resource. One of three may be lost, or restart, while appends go on. */
+export const SAFE_COPIES = 3;
+/** The `minInSync` that goes with `SAFE_COPIES` or more, so that no acknowledged record is on one disk alone. */
+export const SAFE_MIN_IN_SYNC = 2;
+
+/** A resource as a caller asks for it. What the missing settings mean depends on whether it exists. */
+export type WantedResource = Omit<Resource, 'replicationFactor' | 'zonePolicy'> &
+  Partial<Pick<Resource, 'replicationFactor' | 'zonePolicy'>>;
+
+/** Returns the settings for the copies of a new resource, with the defaults filled in. */
+export function newCopies({
+  durable,
+  replicationFactor = durable ? SAFE_COPIES : 1,
+  minInSync,
+}: Pick<WantedResource, 'durable' | 'replicationFactor' | 'minInSync'>): Pick<
+  Resource,
+  'replicationFactor' | 'minInSync'
+> {
+  if (minInSync !== undefined) return { replicationFactor, minInSync };
+  return {
+    replicationFactor,
+    ...(durable && replicationFactor >= SAFE_COPIES && { minInSync: SAFE_MIN_IN_SYNC }),
+  };
+}
+
+/**
+ * Fills in the settings that guard records. A new resource gets the defaults, and an existing one keeps its own.
+ * Call it before a command is proposed: in a stored entry or a cluster file, a missing `minInSync` means 1.
+ */
+export function completeResource(wanted: WantedResource, existing?: Resource): Resource {
+  if (existing === undefined) return { zonePolicy: null, ...wanted, ...newCopies(wanted) };
+  const { replicationFactor, minInSync, zonePolicy, constraints } = existing;
+  return {
+    replicationFactor,
+    zonePolicy,
+    ...(minInSync !== undefined && { minInSync }),
+    ...(constraints !== undefined && { constraints }),
+    ...wanted,
+  };
+}
+
+/**
+ * Returns an altered resource with the `nextMinInSync` that it is due. A higher minimum would stop appends until the new
+ * copies have caught up, so a raised replication factor only announces it.
+ */
+export function withNextMinInSync(before: Resource, after: Resource): Resource {
+  const { nextMinInSync, ...plain } = after;
+  const lacksMinimum =
+    after.durable && after.replicationFactor >= SAFE_COPIES && after.minInSync === undefined;
+  if (!lacksMinimum) return nextMinInSync === undefined ? after : plain;
+  return after.replicationFactor > before.replicationFactor
+    ? { ...plain, nextMinInSync: SAFE_MIN_IN_SYNC }
+    : after;
+}
