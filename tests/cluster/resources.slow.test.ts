@@ -91,7 +91,12 @@ describe('resources under load, with every acknowledged record verified', () => 
   it('keep their records on brokers that are down while a new resource takes the name', async () => {
     for (const id of ['b1', 'b3']) await rig.broker(id).kill();
     await rename('three', 'old');
-    await rig.rpc('resource.create', { name: 'three', shards: 4, constraints: { zones: ['b'] } });
+    await rig.rpc('resource.create', {
+      name: 'three',
+      shards: 4,
+      replicationFactor: 1,
+      constraints: { zones: ['b'] },
+    });
     await Promise.all(['b1', 'b3'].map((id) => rig.startBroker(id)));
     const read = (shardId: string, name: string) => {
       client.names.set(shardId, name);

@@ -9,7 +9,7 @@ test('the CLI reaches the leader of a non-exclusive stream while the nodes have 
   const cli = (line: string) => cluster.cli(...line.split(' '));
   const broker = `broker run --id b1 --cluster-id test --listen 127.0.0.1:0 --endpoints ${cluster.endpoints}`;
   cluster.run([...broker.split(' '), '--data-dir', path]);
-  await cli('resource create clicks --shards 1 --no-exclusive');
+  await cli('resource create clicks --shards 1 --replication-factor 1 --no-exclusive');
   await until('an append', async () => (await cli('broker append clicks/0 one')).code === 0);
   await cluster.sameHash();
   for (const node of [1, 2]) await cluster.killNode(node);

@@ -59,7 +59,7 @@ it('the commands of docs/guides/brokers.md remove a broker from a secured cluste
 });
 
 it('the commands of docs/guides/recovery.md copy a secured cluster to another', async () => {
-  await run('evenkeel stream create orders --shards 2');
+  await run('evenkeel stream create orders --shards 2 --replication-factor 1');
   for (const line of copy) await run(line.replace('old:7401', client(1)).replace('new:7401', client(4)));
   expect(await run(`evenkeel resource list --endpoints ${client(4)}`)).toContain('orders');
 });

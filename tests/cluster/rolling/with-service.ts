@@ -101,7 +101,7 @@ export function testRollingUpgrade(): void {
       await load.progress(1);
       await upgrade.restartNodes(MAIN, [0]);
 
-      await upgrade.cli('cluster version release');
+      await upgrade.cli('cluster version release --yes');
       await until('the rise', async () => (await admin.call('cluster.version')).version === NEWEST);
       // Brokers and workers of the old release register, and hand shards over among themselves and to new ones.
       await upgrade.restartBrokers(old, BROKERS.slice(0, 1));

@@ -26,7 +26,7 @@ it.each([
     JSON.stringify({ version: 1, resources: ['a', 'b'].map((name) => ({ name, shards: 2 })) }, null, '\t'),
   ],
 ])('reads a list of resources in %s', (_form, text) => {
-  const defaults = { kind: 'stream', replicationFactor: 1, durable: true, zonePolicy: null, labels: {} };
+  const defaults = { kind: 'stream', durable: true, labels: {} };
   expect(parseResourceFile(text, 'f').map(({ resource }) => resource)).toEqual(
     ['a', 'b'].map((name) => ({ name, shards: 2, ...defaults })),
   );

@@ -32,7 +32,7 @@ export function addVersion(cluster: CliCommand, environment: CliEnvironment): vo
       .description('show, hold or raise the version of the cluster')
       .addArgument(action.choices(ACTIONS))
       .destructive()
-      .example('cluster version', 'cluster version hold', 'cluster version raise'),
+      .example('cluster version', 'cluster version hold', 'cluster version raise --yes'),
     environment,
     async ({ client, command, confirm, show, done }) => {
       const [chosen] = command.processedArgs as [(typeof ACTIONS)[number] | undefined];

@@ -41,7 +41,7 @@ describe('parseEvents', () => {
       { type: 'remove', broker: 'b1' },
       {
         type: 'create',
-        resource: { kind: 'stream', name: 'x', shards: 2, replicationFactor: 1, durable: true },
+        resource: { kind: 'stream', name: 'x', shards: 2, replicationFactor: 3, minInSync: 2, durable: true },
       },
       { type: 'delete', resource: 'cache:x' },
       { type: 'setBroker', id: 'a2', patch: { maxShards: 4 } },

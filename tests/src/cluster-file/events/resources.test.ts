@@ -39,9 +39,9 @@ it('apply creates and alters, and prunes only what is selected', () => {
     { name: 's', shards: 2, replicationFactor: 2 },
     { name: 'v', shards: 1 },
   ];
-  expect(copies(last({ apply: { resources } }))).toBe('s/0:2 s/1:2 t/0:1 u/0:1 v/0:1');
+  expect(copies(last({ apply: { resources } }))).toBe('s/0:2 s/1:2 t/0:1 u/0:1 v/0:3');
   expect(copies(last({ apply: { resources, prune: true, selector: 'team=x' } }))).toBe(
-    's/0:2 s/1:2 u/0:1 v/0:1',
+    's/0:2 s/1:2 u/0:1 v/0:3',
   );
 });
 
