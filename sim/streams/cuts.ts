@@ -58,9 +58,9 @@ export class CutSite extends StreamSite {
     return this.start(id, undefined, { ...own, log: { info() {}, warn } });
   }
 
-  /** Creates the stream `s`, and returns once each of its shards has taken appends. */
+  /** Creates the stream `s`, with `minInSync` 1 unless given, and returns once each of its shards has taken appends. */
   async produce(stream: { readonly replicationFactor: number; readonly minInSync?: number }): Promise<void> {
-    await this.admin.call('resource.create', { name: 's', shards: SETTING.shards, ...stream });
+    await this.admin.call('resource.create', { name: 's', shards: SETTING.shards, minInSync: 1, ...stream });
     await this.untilWell();
     this.producers.push(...this.rows.map(({ shard }) => new Producers(this, shard)));
     for (const each of this.producers) each.start();

@@ -70,7 +70,12 @@ async function play(site: StreamSite, producers: readonly Producers[]): Promise<
   await admin.call('placement.policy.set', { settleMs: 0 });
   for (const id of BROKERS) await site.start(id);
   await world.pause(1_000);
-  await admin.call('resource.create', { name: 'full', shards: producers.length, replicationFactor: 3 });
+  await admin.call('resource.create', {
+    name: 'full',
+    shards: producers.length,
+    replicationFactor: 3,
+    minInSync: 1,
+  });
   while (site.rows.length < producers.length) await world.pause(200);
   for (const each of producers) each.start();
 

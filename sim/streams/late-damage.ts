@@ -104,8 +104,13 @@ async function fill(site: StreamSite, brokers: readonly string[]): Promise<void>
   await admin.call('placement.policy.set', { settleMs: 0 });
   for (const id of brokers) await site.start(id);
   await world.pause(1_000);
-  await admin.call('resource.create', { name: 'archive', shards: 1, replicationFactor });
-  await admin.call('resource.create', { name: 'orders', shards: setting.shards, replicationFactor });
+  await admin.call('resource.create', { name: 'archive', shards: 1, replicationFactor, minInSync: 1 });
+  await admin.call('resource.create', {
+    name: 'orders',
+    shards: setting.shards,
+    replicationFactor,
+    minInSync: 1,
+  });
   await until(site, 'the streams are served', () => isWhole(site));
   await world.pause(2_000);
   const payloads = Array.from({ length: RECORDS_PER_APPEND }, () => Buffer.alloc(OLD_RECORD_BYTES));

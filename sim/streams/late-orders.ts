@@ -62,7 +62,7 @@ class LateOrders {
     await admin.call('placement.policy.set', { settleMs: random.pick([0, 10_000]), dampForMs: 0 });
     for (const id of BROKERS) await site.start(id);
     await admin.call('broker.set', { id: 'b1', labels: { disk: 'hdd' } });
-    await admin.call('resource.create', { name: 'old', shards: 12, replicationFactor: 3 });
+    await admin.call('resource.create', { name: 'old', shards: 12, replicationFactor: 3, minInSync: 1 });
     await this.#untilLevel();
     this.#watch();
 

@@ -38,7 +38,12 @@ async function play(site: StreamSite, producers: readonly Producers[], random: S
   await admin.call('placement.policy.set', { settleMs: 0, moveTimeoutMs: MOVE_TIMEOUT_MS });
   for (const id of BROKERS) await site.start(id);
   await world.pause(1_000);
-  await admin.call('resource.create', { name: 'busy', shards: producers.length, replicationFactor: 3 });
+  await admin.call('resource.create', {
+    name: 'busy',
+    shards: producers.length,
+    replicationFactor: 3,
+    minInSync: 1,
+  });
   while (site.rows.length < producers.length) await world.pause(200);
   for (const each of producers) each.start();
   await world.pause(random.pick([2_000, 6_000, 20_000]));

@@ -14,7 +14,7 @@ const FLAGS = [
 const SHORT_LIMITS = { moveStallMs: 4_000, fenceTimeoutMs: 4_000, dampAfterDowns: 1 };
 const RESOURCES = [
   { name: 'two', shards: 4, replicationFactor: 2 },
-  { name: 'three', shards: 2, replicationFactor: 3 },
+  { name: 'three', shards: 2, replicationFactor: 3, minInSync: 1 },
 ];
 /**
  * How long all copies may take to come in sync after a fault. A copy that lacks records leaves the in-sync

@@ -92,7 +92,7 @@ export class Site {
   /** Starts three brokers with a stream of one shard, and returns the name of that shard. */
   async oneShard(): Promise<string> {
     await this.start('b1', 'b2', 'b3');
-    await this.call('resource.create', { name: 'one', shards: 1, replicationFactor: 3 });
+    await this.call('resource.create', { name: 'one', shards: 1, replicationFactor: 3, minInSync: 1 });
     await until('the shard', async () => this.isCalm);
     return 'stream:one/0';
   }

@@ -73,7 +73,7 @@ describe('cluster time in a quiet cluster', () => {
   it('loses at most 10 s of the time that a broker has been down when all nodes restart', async () => {
     const w = await ServiceWorld.start();
     const broker = await w.broker('b1');
-    await w.call('resource.create', { name: 's', shards: 1 });
+    await w.call('resource.create', { name: 's', shards: 1, replicationFactor: 1 });
     await w.until('its copy', () => stateOf(w).assignments.get('stream:s/0')?.state === 'active');
     await w.outcome(broker.close());
     await w.advance(45_000);
@@ -107,7 +107,7 @@ describe('two elections put off by no more than they take', () => {
     [
       'the layout after a change has settled',
       async (w) => {
-        await w.call('resource.create', { name: 's', shards: 2 });
+        await w.call('resource.create', { name: 's', shards: 2, replicationFactor: 1 });
         await w.advance(2_000);
         await w.call('placement.policy.set', { settleMs: WAIT_MS });
         await w.broker('b2');

@@ -38,7 +38,7 @@ export class StoppingRig {
     try {
       await rig.cluster.leader();
       await Promise.all(BROKERS.map((id) => rig.startBroker(id)));
-      await rig.rpc('resource.create', { name: 's', shards, replicationFactor: 3 });
+      await rig.rpc('resource.create', { name: 's', shards, replicationFactor: 3, minInSync: 1 });
       rig.load.start();
       await rig.load.progress(3);
     } catch (error) {

@@ -126,7 +126,7 @@ describe('shard park', () => {
   it('refuses a shard of brokers, and one that does not exist', async () => {
     const world = await ServiceWorld.start();
     await world.broker('b1');
-    await world.call('resource.create', { name: 'orders', shards: 1 });
+    await world.call('resource.create', { name: 'orders', shards: 1, replicationFactor: 1 });
     await world.advance(6_000);
     await expect(world.call('shard.park', { shard: 'orders/0' })).rejects.toMatchObject({ code: 'refused' });
     await expect(world.call('shard.park', { shard: 'orders/9' })).rejects.toMatchObject({

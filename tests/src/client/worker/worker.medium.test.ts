@@ -25,7 +25,7 @@ describe('workers', () => {
   it('share a cluster with another service and with brokers, each level by itself', async () => {
     const world = await ServiceWorld.start();
     await world.broker('b1');
-    await world.call('resource.create', { name: 'orders', shards: 5 });
+    await world.call('resource.create', { name: 'orders', shards: 5, replicationFactor: 1 });
     await world.workers(['w1', 'w2']);
     await world.workers(['c1', 'c2', 'c3'], {
       resources: { 'cache:carts': { shards: 3 }, mail: { shards: 6 } },
@@ -182,7 +182,7 @@ describe('joining', () => {
   it('is refused with the cause if waiting would not help', async () => {
     const world = await ServiceWorld.start();
     await world.worker('w1');
-    await world.call('resource.create', { name: 'orders', shards: 8 });
+    await world.call('resource.create', { name: 'orders', shards: 8, replicationFactor: 1 });
     const refusals = [
       [{ resources: { jobs: { shards: 9 } } }, 'conflict', 'stream:jobs has 8 shards, not 9'],
       [{ resources: { orders: { shards: 8 } } }, 'conflict', 'stream:orders exists, but not for workers'],

@@ -145,7 +145,7 @@ it('a worker can stop if another one can take its shards', async () => {
 describe('with three copies and minInSync 2', () => {
   beforeEach(async () => {
     for (const name of ['orders', 'cache:kv'])
-      await run(`resource alter ${name} --replication-factor 3 --wait`);
+      await run(`resource alter ${name} --replication-factor 3 --min-in-sync 1 --wait`);
     await run('resource alter orders --min-in-sync 2');
   });
 
