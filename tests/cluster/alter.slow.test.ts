@@ -9,7 +9,7 @@ describe('altering a resource in use', () => {
   const ids = Object.keys(zones);
   const rows = () => [...stage.watcher.rows.values()];
   const alter = async (...args: string[]): Promise<void> => {
-    const { code, stderr } = await stage.cluster.cli('stream', 'alter', 's', ...args);
+    const { code, stderr } = await stage.cluster.cli('stream', 'alter', '--yes', 's', ...args);
     expect(code, stderr).toBe(0);
   };
   const span = (replicas: readonly string[]): number => new Set(replicas.map((id) => zones[id])).size;

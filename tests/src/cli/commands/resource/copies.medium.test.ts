@@ -45,7 +45,9 @@ it('creating with too few brokers says so, and names the option for a trial', as
   };
   expect(await world.cli('stream create a --shards 1')).toMatchObject(warned);
   expect(await world.cli('apply -f r.json', fileOf({ name: 'b', shards: 1 }))).toMatchObject(warned);
-  expect((await world.cli('stream create c --shards 1 --replication-factor 1')).note).not.toContain('warning');
+  expect((await world.cli('stream create c --shards 1 --replication-factor 1')).note).not.toContain(
+    'warning',
+  );
 });
 
 it('apply leaves the settings that guard records as they are, unless the file gives them', async () => {
