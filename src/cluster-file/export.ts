@@ -31,7 +31,8 @@ export function* exportCluster(state: StateView, nowMs: number): Generator<void,
     brokers: [...state.brokers.values()].map(
       ({ unreachable: _mark, ...row }) => afterEndedModes([row], nowMs)[0] ?? row,
     ),
-    resources: [...state.resources.values()],
+    // The CLI of the previous release refuses a file with a key that it does not know.
+    resources: [...state.resources.values()].map(({ nextMinInSync: _due, ...row }) => row),
     assignments: [],
     policy: state.policy,
     stops: state.stops,
