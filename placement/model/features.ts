@@ -161,6 +161,10 @@ export const FEATURES = {
     changes:
       'a copy whose broker goes down stays in sync until the leader has confirmed, and an operator may adopt the copy of a leader that waits for such copies',
   },
+  nextMinInSync: {
+    since: 9,
+    changes: '`nextMinInSync` of a resource, which an entry that raises its replication factor sets',
+  },
 } as const satisfies Record<string, FeatureRow>;
 
 export type Feature = keyof typeof FEATURES;
