@@ -166,6 +166,10 @@ export const FEATURES = {
     changes:
       'a failover between brokers that confirm their reads does not wait for the lease, and every member passes `leasedForMs` on to the new leader',
   },
+  nextMinInSync: {
+    since: 9,
+    changes: '`nextMinInSync` of a resource, which an entry that raises its replication factor sets',
+  },
 } as const satisfies Record<string, FeatureRow>;
 
 export type Feature = keyof typeof FEATURES;

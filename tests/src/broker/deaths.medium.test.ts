@@ -34,7 +34,14 @@ it.each([
   await world.advance(2_000);
   world.startBroker(thrower);
   await world.advance(30_000);
-  expect(row()).toMatchObject({ leader: thrower, state: 'active' });
+  // Its stop was not clean, so it leads only once it has been compared with the other copy.
+  expect(row()).toMatchObject({
+    leader: thrower,
+    state: 'assigning',
+    inSync: expect.arrayContaining([thrower]),
+  });
+  world.processOf(lost).resume(true);
+  await world.until('the comparison', () => row().state === 'active');
 });
 
 it('an append waits under 5 s for a follower that is killed', async () => {

@@ -74,7 +74,8 @@ describe('a controlled shutdown', () => {
         w.ledBy('b1').map((shard) => w.request('append', shard, { records: ['r'] })),
       );
       await w.advance(20);
-      expect(await close(w, 'b1')).toBeLessThan(300);
+      // The mark of a clean stop is one of the writes that take 100 ms each.
+      expect(await close(w, 'b1')).toBeLessThan(400);
       expect(new Set((await w.outcome(appends)).map(({ type }) => type))).toEqual(new Set(['append.ok']));
     },
   );
