@@ -109,11 +109,10 @@ async function respond(host: DataHost, message: Fields, reads: DataReadTurns): P
       // fill its memory.
       return append(host, shardIn(host, message), payloadsIn(message), { whenFull: 'refuse' });
     case 'read': {
-      const shard = shardIn(host, message);
-      // A read that waits for its round has no turn yet, so that one shard does not hold up the others.
+      const wanted = checkedRead(host, shardIn(host, message), message);
       return reads.run(
-        () => beginRead(host, shard, message),
-        async (begun) => asText(await finishRead(host, begun)),
+        async () => asText(await fetchRecords(host, wanted)),
+        () => confirmEpoch(wanted.led),
       );
     }
     default:
@@ -221,29 +220,32 @@ export async function append(
 
 /** Reads acknowledged records of the shard with this id. */
 export async function read(host: DataHost, shard: string, fields: Fields): Promise<ReadResult> {
-  return finishRead(host, await beginRead(host, shard, fields));
+  const wanted = checkedRead(host, shard, fields);
+  await confirmEpoch(wanted.led);
+  return fetchRecords(host, wanted);
 }
 
-/** A read for which the leadership has been confirmed. */
-interface BegunRead {
+interface WantedRead {
   readonly led: LedShard;
   readonly asked: number | null;
   readonly most: number;
 }
 
-async function beginRead(host: DataHost, shard: string, { from, limit }: Fields): Promise<BegunRead> {
+function checkedRead(host: DataHost, shard: string, { from, limit }: Fields): WantedRead {
   const asked = from ?? null;
   const most = limit ?? MAX_RECORDS_PER_READ;
   if ((asked !== null && !isCount(asked)) || !isCount(most)) {
     throw new EvenkeelError('invalid_argument', 'from and limit must be integers, 0 or more');
   }
-  const led = host.serve(shard);
-  if (led.row.exclusive !== false) await led.rounds.join();
-  return { led, asked, most };
+  return { led: host.serve(shard), asked, most };
 }
 
-async function finishRead(host: DataHost, begun: BegunRead): Promise<ReadResult> {
-  const { led, asked, most } = begun;
+async function confirmEpoch(led: LedShard): Promise<void> {
+  if (led.row.exclusive !== false) await led.rounds.join();
+}
+
+async function fetchRecords(host: DataHost, wanted: WantedRead): Promise<ReadResult> {
+  const { led, asked, most } = wanted;
   const { shard } = led.log;
   assertServes(host, led);
   const end = led.readableEnd;
@@ -255,7 +257,7 @@ async function finishRead(host: DataHost, begun: BegunRead): Promise<ReadResult>
   assertServes(host, led);
   const oldest = led.log.start;
   if (start < oldest) {
-    if (asked === null) return finishRead(host, begun);
+    if (asked === null) return fetchRecords(host, wanted);
     const message = `${led.row.name ?? shard} begins at offset ${oldest}, because earlier records are trimmed: read from there`;
     throw new EvenkeelError('not_found', message, { reason: 'trimmed', start: oldest });
   }

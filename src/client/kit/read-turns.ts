@@ -25,17 +25,18 @@ export class DataReadTurns {
   }
 
   /**
-   * Runs `prepare` at once, and `read` with its result once the limits allow it.
+   * Runs the read once the limits allow it.
+   *
+   * @param prepare Runs first, without a turn, so that its wait holds up no other read.
    * @throws `overloaded`
    */
-  async run<P, T>(prepare: () => Promise<P>, read: (prepared: P) => Promise<T>): Promise<T> {
+  async run<T>(read: () => Promise<T>, prepare?: () => Promise<void>): Promise<T> {
     if (this.#open >= MAX_OPEN_READS) throw overloaded(`${MAX_OPEN_READS} reads have no answer yet`);
     this.#open++;
     try {
-      const prepared = await prepare();
+      if (prepare !== undefined) await prepare();
       return await new Promise<T>((resolve) => {
-        const begin = (): void =>
-          resolve(this.#readIfWanted(() => read(prepared)).finally(() => this.#gate.leave(begin)));
+        const begin = (): void => resolve(this.#readIfWanted(read).finally(() => this.#gate.leave(begin)));
         this.#gate.enter(begin);
       });
     } finally {

@@ -61,8 +61,8 @@ it('a leader on a machine whose clocks stood still acknowledges nothing once ano
   expect(broker.serving).toContain(shard);
   process.resume(false);
 
-  // It may return old records, but only acknowledged ones.
-  expect(await w.outcome(read)).toMatchObject({ type: 'read.ok', records: [{ value: 'before' }] });
+  // Its lease seems valid, but its copies no longer confirm its epoch.
+  expect(await w.outcome(read)).toMatchObject({ error: { code: 'unavailable' } });
   await w.until('the old leader stops serving', () => !broker.serving.includes(shard), 4_000);
   cut(false);
   expect(await w.outcome(append)).toMatchObject({ type: 'error' });

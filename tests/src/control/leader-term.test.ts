@@ -72,6 +72,7 @@ describe('a leader term', () => {
       awaitedUntilMs: new Map(),
       backsOffUntilMs: new Map(),
       cannotLoad: new Map(),
+      confirmsReads: new Set(),
       mayLeave: new Set(),
       suspects: new Map(),
       patience: 1,

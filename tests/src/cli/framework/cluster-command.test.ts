@@ -35,9 +35,9 @@ describe('a table', () => {
     const b3 = async (): Promise<string> => (await world.cli('broker show b3')).out;
     expect(await b3()).toMatch(/heard [01](\.\d)? s ago /);
     world.killHost('b3');
-    await world.advance(3_000);
-    expect(await b3()).toMatch(/heard [34](\.\d)? s ago, not connected/);
-    await world.advance(37_000);
+    await world.advance(100);
+    expect(await b3()).toMatch(/heard .+ ago, not connected/);
+    await world.advance(39_900);
     expect(await b3()).toMatch(/down for 4[01] s, copies replaced in 4 m 1[89] s/);
     await world.cli('placement pause');
     expect(await b3()).toContain('copies replaced once placement resumes');

@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { serveData } from '../../../../src/client/kit/data-api.ts';
 import type { LedShard } from '../../../../src/client/kit/led-shard.ts';
@@ -17,8 +18,9 @@ class Held {
   }
 
   async release(): Promise<void> {
+    await setImmediate();
     for (const go of this.#waiting.splice(0)) go();
-    for (let i = 0; i < 10; i++) await Promise.resolve();
+    await setImmediate();
   }
 }
 
@@ -37,6 +39,8 @@ describe('the data API of a broker', () => {
       recordEpoch: epoch,
       readableEnd: 1,
       append: () => disk.wait(7),
+      row: {},
+      rounds: { join: async () => {} },
       log: { start: 0 },
       read: (from: number, limit: number) => disk.wait(records.slice(from, from + limit)),
     };
@@ -161,6 +165,7 @@ describe('the data API of a broker', () => {
     for (const later of [null, led(5)]) {
       served = led(3);
       ask('read', { from: 0 });
+      await setImmediate();
       served = later;
       await disk.release();
       expect(answers.pop()).toMatchObject({ type: 'error', error: { code: 'unavailable', retriable: true } });

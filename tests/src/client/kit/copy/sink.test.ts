@@ -14,6 +14,7 @@ const HELLO = {
   incarnation: 3,
   lists: true,
   acknowledged: true,
+  probes: true,
 };
 const follow = (end: number, lastEpoch: number, epoch = 5) => ({
   type: 'follow',
