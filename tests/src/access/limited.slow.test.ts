@@ -366,7 +366,7 @@ it('the roles of a JWT add up, and a claim cannot widen the limit of its rule', 
   const roleMap = parseRoleMap('sub=ads=broker:{pod}@ads+cache:ads/*');
   const rights = (claims: object) =>
     deriveRights({ sub: 'ads', ...claims }, { rolesClaim: 'roles', roleMap } as never);
-  expect(rights({ pod: 'p1', roles: 'view operate@ads' })).toEqual({
+  expect(rights({ pod: 'p1', roles: ['view', 'operate@ads'] })).toEqual({
     role: 'view',
     limited: [
       { role: 'operate', resources: ['stream:ads'] },

@@ -151,7 +151,7 @@ describe('reference brokers under a planner', () => {
     await allServed();
   });
 
-  it('other brokers take over the shards of a killed leader after its lease, and it loses nothing when it is back', async () => {
+  it('other brokers take over the shards of a killed leader, list them after its lease, and it loses nothing when it is back', async () => {
     for (const id of ['b1', 'b2', 'b3']) add(id);
     await w.write({ type: 'createResource', resource: stream('orders', 3, 3) });
     await allServed();
@@ -163,8 +163,8 @@ describe('reference brokers under a planner', () => {
     brokers.get(leader)?.process.kill();
     w.disk(leader).settle(false);
     await w.until('another broker leads', () => state().assignments.get(shard)?.leader !== leader);
-    expect(w.world.nowMs - killedMs).toBeGreaterThan(DEFAULT_BROKER_TIMINGS.leaseMs);
     await w.until('one broker serves the shard', () => serving(shard).length === 1);
+    expect(w.world.nowMs - killedMs).toBeGreaterThan(DEFAULT_BROKER_TIMINGS.leaseMs);
     const heir = state().assignments.get(shard)?.leader ?? '';
     await w.until(
       'its follower has the records',

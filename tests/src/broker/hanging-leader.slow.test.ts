@@ -104,7 +104,7 @@ describe('a leader whose disk hangs', () => {
 });
 
 it('a leader counts no time against a follower in which its own process was paused', async () => {
-  const { w, row, leader, followers, blamed, append } = await oneShard();
+  const { w, row, leader, followers, blamed, append } = await oneShard(2);
   const [cutOff = ''] = followers;
   w.network.setCut(leader, cutOff, true);
   void append();
@@ -135,7 +135,8 @@ describe('an append that waits for a follower', () => {
   });
 
   it.each(['another follower is cut off', 'the leader restarts'])('waits 10 s more if %s', async (fault) => {
-    const { w, leader, followers } = await oneShard();
+    // With a third copy, a restarted leader would go on without the silent one after a second.
+    const { w, leader, followers } = await oneShard(fault === 'the leader restarts' ? 2 : 3);
     w.startLoad(500);
     await w.advance(1_000);
     w.network.setCut(leader, followers[0]!, true);

@@ -142,7 +142,10 @@ describe('a closed connection', () => {
   it('moves nothing early if many close together', async () => {
     const { w } = await running();
     const before = lifecycles(w);
-    await w.stopBrokers('b1', 'b2');
+    for (const id of ['b1', 'b2']) {
+      w.network.breakConnections(id, 'n1');
+      w.network.setCut(id, 'n1', true);
+    }
     await w.advance(4_000);
     expect(lifecycles(w)).toEqual(before);
   });

@@ -11,7 +11,8 @@ const FAULTS = {
   'the leader throws': ({ w, leader }) => throwIn(w, leader),
   'a follower throws': ({ w, follower }) => throwIn(w, follower),
   'a follower is frozen': ({ w, follower }) => w.of(follower).process.stall(),
-  'a follower cannot reach the leader': ({ w, leader, follower }) => w.network.setCut(leader, follower, true),
+  'a follower answers, but gets no records': ({ w, leader, follower }) =>
+    w.network.setCut(leader, follower, true),
   "the leader's disk hangs": ({ w, leader }) =>
     Object.assign(w.disk(leader).faults, { syncMinMs: 1e12, syncMaxMs: 1e12 }),
 };
@@ -34,8 +35,8 @@ describe.each([true, false])('with exclusive: %s', (exclusive) => {
   it.each([
     ['the leader throws', 0, 1_600],
     ['a follower throws', 0, 1_600],
-    ['a follower is frozen', 5_500, 7_500],
-    ['a follower cannot reach the leader', 10_000, 12_000],
+    ['a follower is frozen', 1_000, 1_600],
+    ['a follower answers, but gets no records', 10_000, 12_000],
     ["the leader's disk hangs", exclusive ? 17_000 : 12_000, exclusive ? 23_000 : 16_000],
   ])('if %s, appends wait between %i and %i ms', async (fault, leastMs, mostMs) => {
     const ms = await waitMs(fault, { exclusive });

@@ -44,6 +44,11 @@ async function started() {
       victim?.process.kill();
       await w.until('b1 is down', isDown);
     },
+    /** Its followers still hear b1, so it is declared down only when its lease is over. */
+    cutOff: async () => {
+      for (const id of ['n1', 'n2']) w.network.setCut('b1', id, true);
+      await w.until('b1 is down', isDown);
+    },
     health: async () => {
       const concerns = await w.outcome(node.askLeader('cluster.concerns', {}));
       const checks = await w.outcome(shardChecks(Conditions.byRows(view), process.clock, concerns));
@@ -78,17 +83,27 @@ describe.each(['throws', 'is slow'])('while the planner %s', (kind) => {
   );
 
   it('a new Raft leader finds the shards that lost their leader before its term', async () => {
-    const { w, fault, kill, led } = await started();
+    const { w, fault, cutOff, led } = await started();
     fault.kind = kind;
-    await kill();
+    await cutOff();
     w.quorum.elect('n2');
     await w.until('b1 leads nothing', () => led('b1') === 0, BOUND_MS);
   });
 
-  it('a new Raft leader starts the wait again', async () => {
+  it('a new Raft leader waits for the lease of a broker that its predecessor gave up early', async () => {
     const { w, fault, kill, led } = await started();
     fault.kind = kind;
     await kill();
+    w.quorum.elect('n2');
+    await w.advance(4_000);
+    expect(led('b1')).toBe(6);
+    await w.until('b1 leads nothing', () => led('b1') === 0, 2_500 + BOUND_MS);
+  });
+
+  it('a new Raft leader starts the wait again', async () => {
+    const { w, fault, cutOff, led } = await started();
+    fault.kind = kind;
+    await cutOff();
     await w.advance(LAYOUT_PATIENCE_MS - 1);
     w.quorum.elect('n2');
     await w.advance(LAYOUT_PATIENCE_MS - 1);

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { ReadRounds } from '../../../../src/client/kit/read-rounds.ts';
-import { ManualClock } from '../../../support/fakes/manual-clock.ts';
+import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 
 function start(unreachable: readonly string[] = []) {
-  const clock = new ManualClock();
+  const clock = new VirtualClock();
   const probes: string[] = [];
   const asked: (() => void)[] = [];
   const ended: string[] = [];

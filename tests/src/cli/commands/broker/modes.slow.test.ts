@@ -19,6 +19,7 @@ async function shown(id: string): Promise<object> {
 }
 
 it('maintenance keeps the copies of a broker that is down, and off --wait waits for its return', async () => {
+  const { leaders } = (await shown('b2')) as { leaders: number };
   await run('placement policy restoreAfter=1s');
   await run('broker maintenance b2 on --for 10m --reason kernel --wait');
   expect(await shown('b2')).toMatchObject({ leaders: 0, copies: 3 });
@@ -33,7 +34,7 @@ it('maintenance keeps the copies of a broker that is down, and off --wait waits 
   expect(await run('broker maintenance b2 off --wait')).toMatch(
     /b2 is down with 0 leaders, 3 copies, 3 out of sync/,
   );
-  expect(await shown('b2')).toMatchObject({ leaders: 1, copies: 3, outOfSync: 0 });
+  expect(await shown('b2')).toMatchObject({ leaders, copies: 3, outOfSync: 0 });
   expect(await run('shard explain orders/1')).toMatch(
     /comes home[^]*b2 leads and has confirmed|b2 leads and has confirmed[^]*comes home/,
   );
