@@ -143,11 +143,10 @@ export function promote(pass: Pass, row: Assignment, { to, keeps }: Promotion, w
     move?.role === 'follower' && pass.mayHold(row, move.to) && ![move.to, move.from, move.drops].includes(to);
   const isIncomplete = move !== null && move.copied && move.to !== to && !row.inSync.includes(move.to);
   const drops = isNew && !keeps.includes(from) ? from : isIncomplete && !goesOn ? move.to : null;
-  // Copies on brokers that do not serve leave the in-sync set, because the new leader may acknowledge records
-  // without them. If it would be alone, they stay until it confirms: it may have to compare its log with one.
-  const present = including(row.inSync, to).filter((id) => pass.serves(id));
-  const isAlone = present.length === 1 && pass.cluster.resourceOf(row.shard).durable;
-  const inSync = isAlone ? row.inSync : present;
+  // Copies on brokers that do not serve leave the in-sync set when the new leader confirms. Until then, it may have to
+  // compare its log with one of them.
+  const { durable } = pass.cluster.resourceOf(row.shard);
+  const inSync = including(row.inSync, to).filter((id) => durable || pass.serves(id));
   // If the old leader is up but did not confirm, record a failure against it. Otherwise each layout would
   // hand that broker another shard that it does not open.
   const failed = pass.cluster.leaderServes(row) && {

@@ -10,6 +10,21 @@ export const SAFE_MIN_IN_SYNC = 2;
 export type WantedResource = Omit<Resource, 'replicationFactor' | 'zonePolicy'> &
   Partial<Pick<Resource, 'replicationFactor' | 'zonePolicy'>>;
 
+/** A single copy leaves no choice, so its minimum is not stored. It would otherwise outlast a trial, and pass for a decision. */
+function isMoot({
+  replicationFactor,
+  minInSync,
+}: Pick<Resource, 'replicationFactor' | 'minInSync'>): boolean {
+  return replicationFactor === 1 && minInSync === 1;
+}
+
+function withoutMinimum<T extends Pick<Resource, 'minInSync'>>({
+  minInSync: _minInSync,
+  ...rest
+}: T): Omit<T, 'minInSync'> {
+  return rest;
+}
+
 /** Returns the settings for the copies of a new resource, with the defaults filled in. */
 export function newCopies({
   durable,
@@ -19,7 +34,8 @@ export function newCopies({
   Resource,
   'replicationFactor' | 'minInSync'
 > {
-  if (minInSync !== undefined) return { replicationFactor, minInSync };
+  if (minInSync !== undefined && !isMoot({ replicationFactor, minInSync }))
+    return { replicationFactor, minInSync };
   return {
     replicationFactor,
     ...(durable && replicationFactor >= SAFE_COPIES && { minInSync: SAFE_MIN_IN_SYNC }),
@@ -31,15 +47,16 @@ export function newCopies({
  * Call it before a command is proposed: in a stored entry or a cluster file, a missing `minInSync` means 1.
  */
 export function completeResource(wanted: WantedResource, existing?: Resource): Resource {
-  if (existing === undefined) return { zonePolicy: null, ...wanted, ...newCopies(wanted) };
+  if (existing === undefined) return { zonePolicy: null, ...withoutMinimum(wanted), ...newCopies(wanted) };
   const { replicationFactor, minInSync, zonePolicy, constraints } = existing;
-  return {
+  const complete = {
     replicationFactor,
     zonePolicy,
     ...(minInSync !== undefined && { minInSync }),
     ...(constraints !== undefined && { constraints }),
     ...wanted,
   };
+  return minInSync === undefined && isMoot(complete) ? withoutMinimum(complete) : complete;
 }
 
 /**
@@ -48,6 +65,7 @@ export function completeResource(wanted: WantedResource, existing?: Resource): R
  */
 export function withNextMinInSync(before: Resource, after: Resource): Resource {
   const { nextMinInSync, ...plain } = after;
+  if (before.replicationFactor > 1 && isMoot(after)) return withoutMinimum(plain);
   const lacksMinimum =
     after.durable && after.replicationFactor >= SAFE_COPIES && after.minInSync === undefined;
   if (!lacksMinimum) return nextMinInSync === undefined ? after : plain;

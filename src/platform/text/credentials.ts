@@ -7,7 +7,7 @@ const MOST_CHARS = 2_048;
 /** A shorter key counts only as a whole word, because it may be a part of any word or number. */
 const DISTINCT_KEY_CHARS = 8;
 
-const NAME = String.raw`(?:pass(?:word|wd|phrase)|pwd|secret|token|credentials?|signature|session[-_]?id|(?:api|access|account|private|secret|signing|encryption)[-_]?key|(?<![a-z])(?:pass|auth|sig))`;
+const NAME = String.raw`(?:pass(?:word|wd|phrase)|pwd|secret(?:[-_]key[-_]base)?|token|credentials?|signature|session[-_]?id|(?:api|access|account|private|secret|signing|encryption)[-_]?key|(?<![a-z])(?:pass|auth|sig))`;
 /** A value in quotes, which are escaped if the text quotes JSON, or in braces. */
 const ENCLOSED = String.raw`\\".*?(?:\\"|$)|"(?:\\.|[^"\\])*"?|'(?:\\.|[^'\\])*'?|\{[^}]*\}?|\[redacted\]`;
 /** A bare value ends at a space or at the next pair, since a password may contain any sign. */
@@ -28,6 +28,7 @@ const CREDENTIALS: readonly RegExp[] = [
   // Between semicolons, a password may contain spaces.
   new RegExp(String.raw`(;[\w ]{0,32}${NAME}=)(?:${ENCLOSED}|[^;\n]+)`, 'gi'),
   new RegExp(String.raw`(${NAME}${IS}|[?&](?:key|code)=|--[a-z-]{0,32}${NAME} +)${VALUE}`, 'gi'),
+  new RegExp(String.raw`([a-z](?:Pass|Auth)${IS})${VALUE}`, 'g'),
   new RegExp(String.raw`((?:password|identified by) +)(?=['"])(?:${ENCLOSED})`, 'gi'),
   // Node quotes the arguments of a child process, and any of them may be a password.
   /(Command failed: \S+ ).+/g,
@@ -73,7 +74,8 @@ function spellingsOf(key: string): RegExp {
   const any = [inUrl, JSON.stringify(start).slice(1, -1), start, withoutCredentials(start)]
     .map((spelling) => spelling.replace(/[$()*+.?[\\\]^{|}]/g, '\\$&'))
     .join('|');
-  if (key.length < DISTINCT_KEY_CHARS) return new RegExp(`(?<![a-zA-Z\\d])(?:${any})(?![a-zA-Z\\d])`, 'g');
+  if (key.length < DISTINCT_KEY_CHARS)
+    return new RegExp(`(?<![a-zA-Z\\d]|\\d\\.)(?:${any})(?![a-zA-Z\\d]|\\.\\d)`, 'g');
   return new RegExp(start === key ? any : `(?:${any}).*`, 'g');
 }
 

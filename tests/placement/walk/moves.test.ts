@@ -229,7 +229,7 @@ describe('a leader move', () => {
     const dead = [broker('b1', { lifecycle: 'down', downSinceMs: 0 }), broker('b2'), broker('b3')];
     const promoted = pass({ ...late, rows: dead });
     expect(promoted.steps[0]).toMatchObject({ step: 'promote' });
-    expect(promoted.steps[0]?.next.inSync).toEqual(['b2', 'b3']);
+    expect(promoted.steps[0]?.next.inSync).toEqual(['b1', 'b2', 'b3']);
   });
 
   it('keeps a copy that is in sync, or nearly, when the fence times out', () => {

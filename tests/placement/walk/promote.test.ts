@@ -67,7 +67,7 @@ const LEADER_TO_B4 = staged({ to: 'b4', copied: true });
 
 it.each<[string, Scene, object]>([
   [
-    'leaves the dead leader in sync for a comparison if the new one would be alone, and blames nobody',
+    'leaves the dead leader in sync for a comparison, and blames nobody',
     {},
     {
       drops: null,

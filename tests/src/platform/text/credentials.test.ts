@@ -72,3 +72,11 @@ it.each([
 ])('the random word %s is replaced by its hash, even if nobody knows it as a key', (word) => {
   expect(withoutData(`no login "${word}" here`)).toBe(`no login "${hashOfKey(word)}" here`);
 });
+
+it.each(['{"dbPass":"hunter2"}', 'SECRET_KEY_BASE=hunter2'])('masks the secret in %s', (text) => {
+  expect(withoutCredentials(text)).not.toContain('hunter2');
+});
+
+it('leaves an address that has a short key as a part', () => {
+  expect(withoutData('10.0.0.1:5432 refuses 1', '1')).toBe(`10.0.0.1:5432 refuses ${hashOfKey('1')}`);
+});
