@@ -9,8 +9,6 @@ import { fact, type Fact } from './facts.ts';
 import type { Finding } from './table.ts';
 
 const MAX_LINES = 4;
-/** A zone with one broker is doubtful only beside this many larger zones. Five brokers in three zones are common. */
-const LARGER_ZONES = 3;
 
 interface Note {
   readonly text: string;
@@ -48,7 +46,6 @@ function doubleNote(double: NonNullable<Concerns['doubles']>[number]): Note {
 function zoneNotes(brokers: readonly BrokerRow[]): Note[] {
   const zones = [...grouped(brokers, ({ zone }) => zone)].sort(([, a], [, b]) => b.length - a.length);
   const named = zones.flatMap(([zone]) => zone ?? []);
-  const larger = zones.filter(([zone, rows]) => zone !== null && rows.length > 1).length;
   // The largest zone of each spelling is taken to be the right one.
   const spellings = grouped(named, plain);
   return zones.flatMap(([zone, rows]): Note[] => {
@@ -63,12 +60,7 @@ function zoneNotes(brokers: readonly BrokerRow[]): Note[] {
         `${who} the zone ${quote(zone)}, which counts as another zone than ${quote(like!)}: if it is the same, a shard may have two copies there`,
         like,
       );
-    const isAlone = rows.length === 1 && larger >= LARGER_ZONES && larger === named.length - 1;
-    return isAlone
-      ? note(
-          `${who} the zone ${quote(zone)} alone, while every other zone has several brokers: check its spelling`,
-        )
-      : [];
+    return [];
   });
 }
 

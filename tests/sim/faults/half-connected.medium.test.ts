@@ -197,7 +197,7 @@ describe('health notes', () => {
 
   it.each([
     [{ b7: 'EU_1a' }, 'b7 has the zone "EU_1a", which counts as another zone than "eu-1a"'],
-    [{ b7: 'ue-1a' }, 'b7 has the zone "ue-1a" alone'],
+    [{ b7: 'eu-1d' }, undefined],
     [{ b7: null }, 'b7 has no zone'],
     [{ B1: 'eu-1a' }, 'the ids B1 and b1 differ only in case'],
     [{ b7: 'eu-1a' }, undefined],
