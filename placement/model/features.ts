@@ -166,6 +166,10 @@ export const FEATURES = {
     changes:
       'a failover between brokers that confirm their reads does not wait for the lease, and every member passes `leasedForMs` on to the new leader',
   },
+  dampedLinks: {
+    since: 9,
+    changes: 'the entry that ends `unreachable` of a broker counts as a down, and may damp the broker',
+  },
 } as const satisfies Record<string, FeatureRow>;
 
 export type Feature = keyof typeof FEATURES;

@@ -4,6 +4,7 @@ export * from './broker/eligibility.ts';
 export * from './broker/eviction.ts';
 export * from './broker/modes.ts';
 export * from './broker/overrides.ts';
+export * from './broker/partners.ts';
 export * from './broker/reach.ts';
 export * from './broker/shutdown.ts';
 export * from './broker/traits.ts';

@@ -51,7 +51,14 @@ export class CutSite extends StreamSite {
     await this.world.pause(3_000);
   }
 
-  join(id: string, own: { readonly zone?: string; readonly advertise?: string } = {}): Promise<void> {
+  join(
+    id: string,
+    own: {
+      readonly zone?: string;
+      readonly advertise?: string;
+      readonly labels?: Record<string, string>;
+    } = {},
+  ): Promise<void> {
     const warn = (fields: object, text: string): void =>
       void this.warnings.push(`${id}: ${text} ${JSON.stringify(fields)}`);
     this.#ids.add(id);

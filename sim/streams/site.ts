@@ -103,7 +103,7 @@ export class StreamSite {
   async start(
     id: string,
     onStopped = (error: Error): void => this.world.fail(error),
-    own: Partial<Pick<ReferenceBrokerOptions, 'id' | 'advertise' | 'zone' | 'log'>> = {},
+    own: Partial<Pick<ReferenceBrokerOptions, 'id' | 'advertise' | 'zone' | 'labels' | 'log'>> = {},
   ): Promise<void> {
     const { copyRate, copyBytesPerSecond, maxShardBytes } = this.setting;
     const broker = new ReferenceBroker({

@@ -1,9 +1,11 @@
 import {
   confirmed,
+  dampingOnReach,
   failedOnLeader,
   hasFeature,
   inSyncEvent,
   isFailing,
+  policyOfLog,
   synced,
   withCondition,
 } from '../../placement/model/index.ts';
@@ -54,8 +56,11 @@ export function setCondition(state: ClusterState, command: CommandOf<'setConditi
   if (refusal !== null || row === undefined) return refusal ?? done({});
   const { kept: before, unreachable: wasUnreachable, ...rest } = withCondition(row, command);
   const kept = command.kept ?? before;
+  const returns =
+    wasUnreachable === true && command.unreachable === false && hasFeature(state, 'dampedLinks');
   state.putBroker({
     ...rest,
+    ...(returns && dampingOnReach(row, state.timeMs, policyOfLog(state.policy))),
     ...(kept !== undefined && kept.copies !== 0 && { kept }),
     ...((command.unreachable ?? wasUnreachable) === true && { unreachable: true }),
   });

@@ -1,4 +1,4 @@
-import { areAllUnreachable, splitShard } from '../../placement/model/index.ts';
+import { Partners, splitShard } from '../../placement/model/index.ts';
 import type { BrokenLink } from '../node/index.ts';
 import type { Clock } from '../platform/clock.ts';
 import { inSlices } from '../platform/slices.ts';
@@ -11,7 +11,7 @@ import type { Finding } from './table.ts';
 
 const MAX_LINES = 5;
 
-/** Returns the check of the links between brokers. It is listed only while one fails, and is a note if the cluster does without those links. */
+/** Returns the check of the links between brokers. It is listed only while one fails, and is a note if no replicated shard could need those links. */
 export async function linkChecks(
   state: StateView,
   clock: Clock,
@@ -27,8 +27,9 @@ export async function linkChecks(
     ...unreachable.map((link) => fact('broker_unreachable', { ...link, broker: link.to })),
     ...links.filter(({ to }) => !isUnreachable(to)).map((link) => fact('link_broken', link)),
   ];
-  if (!needsLinks(state)) {
-    const detail = `Note: ${lines.join('; ')}. No durable shard has a follower, so nothing needs these links until one is to move. If clients cannot connect either, correct the --advertise or the firewall`;
+  const partners = new Partners(state.resources.values());
+  if (!links.some(({ from, to }) => partners.are(state.brokers.get(from), state.brokers.get(to)))) {
+    const detail = `Note: ${lines.join('; ')}. These brokers share no durable resource with several copies, so only a move needs these links. If a shard is to move, correct the --advertise or the firewall`;
     return [{ name: 'links', ok: true, detail, facts }];
   }
   const { count, first } = await countCutOff(state, clock, links);
@@ -45,21 +46,15 @@ export async function linkChecks(
   ];
 }
 
-/** Single copies work without links. If only some brokers are unreachable, those are likely to be at fault all the same. */
-function needsLinks({ resources, brokers }: StateView): boolean {
-  const durable = [...resources.values()].filter((each) => each.durable);
-  if (durable.some(({ replicationFactor }) => replicationFactor > 1)) return true;
-  return durable.length > 0 && !areAllUnreachable(brokers.values());
-}
-
-/** Says what to do, given the failing links to unreachable brokers. A single broker that has tried may be at fault itself. */
+/** Says what to do, given the failing links to unreachable brokers. A starved broker fails its checks too, and so do checkers that cannot dial. */
 function adviceFor(links: readonly BrokenLink[]): string {
   if (links.length === 0) return 'check the network and the firewalls between those brokers';
   const targets = [...new Set(links.map(({ to }) => to))];
   const waits =
     targets.length === 1 ? 'gets no new leaderships until it is' : 'get no new leaderships until they are';
   const advice = `correct the --advertise or the firewall of ${firstOf(targets)}, which ${waits} reached`;
-  return links.length === 1 ? `${advice}, or else the outgoing connections of ${links[0]!.from}` : advice;
+  const checkers = [...new Set(links.map(({ from }) => from))];
+  return `${advice}. If those are right, check that ${firstOf(targets)} ${targets.length === 1 ? 'is' : 'are'} not short of CPU, and the outgoing connections of ${firstOf(checkers)}`;
 }
 
 /** Counts the durable shards whose leader is unreachable, or is reached by none of their followers. */

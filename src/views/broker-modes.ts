@@ -38,7 +38,7 @@ export function modeLines(broker: Broker, nowMs: number | null): string[] {
   });
 }
 
-/** Says why a broker is damped. */
+/** Says why a broker is damped. A time in which it was unreachable counts as a down. */
 export function downsText(count: number): string {
   return `it went down ${count === 1 ? 'once' : `${count} times`}`;
 }

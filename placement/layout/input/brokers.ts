@@ -1,5 +1,4 @@
 import {
-  areAllUnreachable,
   brokenConstraint,
   compareStrings,
   constraintsRow,
@@ -167,10 +166,7 @@ export class BrokerTable {
     this.closed = this.liveList.filter((b) => this.takes[b] === 0);
     this.#rules = rules;
     this.#hasWorkers = rows.some(({ labels }) => hasWorkerLabel(labels));
-    this.#hasUnreachable =
-      circumstances.needsNoLinks !== true &&
-      rows.some(({ unreachable }) => unreachable) &&
-      !areAllUnreachable(rows);
+    this.#hasUnreachable = circumstances.needsNoLinks !== true && rows.some(({ unreachable }) => unreachable);
     this.#circumstances = circumstances;
     const { nowMs } = circumstances;
     const isOfWorkers = rules !== null && hasWorkerLabel(rules.constraints?.brokers);

@@ -59,6 +59,22 @@ export function dampingOnReturn(before: Broker, nowMs: number, policy: Policy): 
   // One long absence is not flapping. If the broker were damped, it would get copies now, and other copies
   // for its leaderships later.
   if (downs === 1 && lostAtMs(before, policy) <= nowMs) return {};
+  return dampingAfterDowns(downs, nowMs, policy);
+}
+
+/**
+ * Returns the downs and the damping of an unreachable broker that is reached again at `nowMs` (cluster time). Its
+ * absence has cost its shards as much as a crash, so it counts as a down.
+ */
+export function dampingOnReach(broker: Broker, nowMs: number, policy: Policy): Damping {
+  const counted = countDown(broker, nowMs, policy);
+  const downs = counted.downsAtMs?.length ?? 0;
+  const isTooOften = downs > policyInForce(policy).dampAfterDowns;
+  return { ...counted, ...(isTooOften && dampingAfterDowns(downs, nowMs, policy)) };
+}
+
+function dampingAfterDowns(downs: number, nowMs: number, policy: Policy): Pick<Broker, 'damping'> {
+  const { dampAfterDowns, dampForMs } = policyInForce(policy);
   const quietMs = dampForMs * 2 ** Math.min(downs - dampAfterDowns - 1, MOST_DOUBLINGS);
   return { damping: { untilMs: nowMs + quietMs, reason: DAMPING_REASONS.downs } };
 }

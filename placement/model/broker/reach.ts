@@ -1,24 +1,9 @@
-import { isServing, type Broker } from './broker.ts';
-import { hasWorkerLabel } from './workers.ts';
-
 /** What the Raft leader knows about the links between brokers, beyond the `unreachable` of their rows. */
 export interface LinkReports {
   /** The brokers whose address no other broker has checked yet. A planned hand-over to them waits for the check. */
   readonly unchecked: ReadonlySet<string>;
   /** For each broker, the brokers that cannot reach it. */
   readonly cutOff: ReadonlyMap<string, ReadonlySet<string>>;
-}
-
-/**
- * Whether every running broker that keeps records is unreachable. No broker is then a worse leader than another, and clients
- * may reach them all, as through Docker's mapped ports.
- */
-export function areAllUnreachable(
-  brokers: Iterable<Pick<Broker, 'lifecycle' | 'labels' | 'unreachable'>>,
-): boolean {
-  for (const row of brokers)
-    if (isServing(row) && !hasWorkerLabel(row.labels) && row.unreachable !== true) return false;
-  return true;
 }
 
 /** Says that only an unreachable broker has all records of some shards, and names the way out. */

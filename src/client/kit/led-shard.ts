@@ -493,7 +493,7 @@ export class LedShard {
       this.#state.copies.get(copy)?.isAttached === true &&
       lagMs(this.#state, copy, this.#clock.now()) < KEEPS_UP_MS;
     const { inSync } = this.#state.row;
-    return listHeirs({ ...this.#row, inSync, hasWaitingAppend: !this.isIdle, isComplete, keepsUp }, standing);
+    return listHeirs({ ...this.#row, inSync, isComplete, keepsUp }, standing);
   }
 
   /**

@@ -3,7 +3,8 @@
 // - The followers must say so themselves, through the nodes. A slow disk or a thin link makes them lag just as a
 //   cut does, but would not be cured by another leader.
 // - One follower may be at fault itself, so a second broker must agree, unless an operator takes the leader away.
-// - A leader that is about to acknowledge a waiting append alone stays, since its producers evidently reach it.
+// - With `minInSync` 1 the leader can go on alone, and its producers may reach no other broker. So it resigns only
+//   when an operator takes it away.
 // - The leader leaves the in-sync set when it resigns, and returns only by copying from its successor. So a
 //   leadership cannot go round among brokers that are all cut from each other.
 import { isServing } from '../../../placement/model/broker/broker.ts';
@@ -12,7 +13,7 @@ import type { WatchedAssignment, WatchedBroker } from '../../protocol/index.ts';
 /** What a broker knows about its standing among the others. */
 export interface Standing {
   readonly brokers: ReadonlyMap<string, WatchedBroker>;
-  /** The brokers that have been unable to reach this one for several seconds. */
+  /** The brokers that have been unable to reach this one for several seconds, and have just said so again. */
   readonly cutOff: ReadonlySet<string>;
   /** Whether this broker has waited for its hand-overs, and is about to end its lease. */
   readonly isExiting: boolean;
@@ -20,7 +21,6 @@ export interface Standing {
 
 /** One shard, as its leader sees it. */
 interface Led extends Pick<WatchedAssignment, 'leader' | 'replicas' | 'inSync' | 'minInSync' | 'durable'> {
-  readonly hasWaitingAppend: boolean;
   /** Whether the copy has every acknowledged record. */
   readonly isComplete: (copy: string) => boolean;
   /** Whether the copy follows over an open connection. That can last while new ones fail, as when DNS is down. */
@@ -43,6 +43,5 @@ export function listHeirs(shard: Led, { brokers, cutOff, isExiting }: Standing):
   const own = brokers.get(leader);
   if (own?.drain === true || (own?.shutdown ?? own?.maintenance) !== undefined) return heirs;
   const isProven = followers.length >= 2 || (own?.unreachable === true && cutOff.size >= 2);
-  const goesOnAlone = minInSync === 1 && shard.hasWaitingAppend;
-  return isProven && !goesOnAlone ? heirs : [];
+  return isProven && minInSync > 1 ? heirs : [];
 }

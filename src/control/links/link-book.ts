@@ -1,9 +1,8 @@
-import { compareStrings, isServing, type Reports } from '../../../placement/model/index.ts';
+import { compareStrings, isServing, Partners, type Reports } from '../../../placement/model/index.ts';
 import type { BrokenLink, HeartbeatAnswer, HeartbeatParams } from '../../node/index.ts';
 import { LINK_REPORTED_AFTER_MS, type LinksMessage } from '../../protocol/index.ts';
 import type { BrokerRow, StateView } from '../../state/index.ts';
 import type { Liveness } from '../leases/liveness.ts';
-import { Checkers } from './checkers.ts';
 
 /**
  * A leader is told of a broker that has been unable to reach it for this long, ms. With the wait for its next heartbeat,
@@ -12,6 +11,18 @@ import { Checkers } from './checkers.ts';
 const CUT_OFF_AFTER_MS = 8_000;
 /** A new Raft leader has heard every running broker after this many heartbeats. A longer gap is a pause. */
 const BEATS_TO_HEAR = 2.5;
+/** A broker that has been silent for this many heartbeats may be gone, so no leader should resign in its favour. */
+const BEATS_TO_DOUBT = 1.5;
+
+/**
+ * What the checks have shown about one incarnation of a broker.
+ *
+ * - `unchecked`: no partner has reached it yet, so planned hand-overs to it wait.
+ * - `alone`: no running partner could check it.
+ * - `reached`: a partner has reached it.
+ * - `unreachable`: all its checkers have failed, and none has succeeded since.
+ */
+type Reach = 'unchecked' | 'alone' | 'reached' | 'unreachable';
 
 /** The last heartbeat of a broker that makes checks. Times are cluster time, ms. */
 interface Reporter {
@@ -20,10 +31,7 @@ interface Reporter {
   readonly atMs: number;
   /** Since when its heartbeats have come without a pause. */
   readonly steadySinceMs: number;
-  /** Whether another broker has reached this incarnation, and nobody has failed to since. */
-  isReached: boolean;
-  /** Whether hand-overs to it need not wait for a check, because it is reached or nobody could check it. */
-  isCleared: boolean;
+  reach: Reach;
 }
 
 /** What follows from the reports at one moment. */
@@ -38,13 +46,13 @@ interface Findings {
 const NO_FINDINGS: Findings = { broken: [], checks: new Map(), verdicts: [] };
 
 /**
- * Knows which brokers cannot reach each other. The nodes dial no broker, so they ask up to three other brokers to check an
- * address: after each registration, and for as long as anybody fails to reach it. A broker is *unreachable* if all of
- * those fail, and until one succeeds. A single checker may be at fault itself, so it can only mark a broker that has
- * just registered, and that nobody has reached.
+ * Knows which brokers cannot reach each other. The nodes dial no broker, so they ask up to three of a broker's `Partners`
+ * to check its address: until one has reached it, and for as long as a partner fails to. A broker is *unreachable* if all
+ * of those fail, and until one succeeds. A single checker may be at fault itself, so it can only mark a broker that has
+ * registered under this Raft leader, and that nobody has reached.
  *
- * Reports count only between brokers that are both heard, since a dead broker cannot be reached either. A cluster whose
- * resources are all ephemeral makes no checks.
+ * Reports count only between brokers that are both heard, since a dead broker cannot be reached either. A failure between
+ * brokers that are not partners is shown, but marks nobody and holds no move back.
  */
 export class LinkBook {
   readonly #state: StateView;
@@ -54,7 +62,7 @@ export class LinkBook {
   readonly #reporters = new Map<string, Reporter>();
   /** The incarnation of each broker whose heartbeats have no `links`. Such a broker is never checked. */
   readonly #others = new Map<string, number>();
-  readonly #checkers = new Checkers();
+  #partners: Partners;
   #findings = NO_FINDINGS;
   #plannedWith = '';
 
@@ -63,6 +71,7 @@ export class LinkBook {
     this.#liveness = liveness;
     this.#nowMs = nowMs;
     this.#beganAtMs = nowMs();
+    this.#partners = new Partners(state.resources.values());
   }
 
   /** The links that have been failing for a while, or that lead to an unreachable broker. */
@@ -85,8 +94,9 @@ export class LinkBook {
     const before = known?.incarnation === incarnation ? known : undefined;
     const isSteady = before !== undefined && atMs - before.atMs <= this.#hearingMs;
     const steadySinceMs = isSteady ? before.steadySinceMs : atMs;
-    const { isReached = false, isCleared = false } = before ?? {};
-    this.#reporters.set(broker, { incarnation, links, atMs, steadySinceMs, isReached, isCleared });
+    const isMarked = this.#state.brokers.get(broker)?.unreachable === true;
+    const reach = before?.reach ?? (isMarked ? 'unreachable' : 'unchecked');
+    this.#reporters.set(broker, { incarnation, links, atMs, steadySinceMs, reach });
   }
 
   forget(broker: string): void {
@@ -96,12 +106,12 @@ export class LinkBook {
 
   /** Judges the reports again. Returns whether the planner would now get other facts. */
   update(): boolean {
-    this.#findings =
-      this.#reporters.size > 0 && needsLinks(this.#state) ? this.#judge() : this.#withoutChecks();
+    this.#partners = new Partners(this.#state.resources.values());
+    this.#findings = this.#judge();
     const before = this.#plannedWith;
     this.#plannedWith = [
       ...this.#listUnchecked(),
-      ...this.broken.map(({ from, to }) => `${from}>${to}`),
+      ...this.#listNeeded(this.broken).map(({ from, to }) => `${from}>${to}`),
     ].join();
     return this.#plannedWith !== before;
   }
@@ -111,17 +121,23 @@ export class LinkBook {
     const { broken, checks } = this.#findings;
     const reporter = this.#reporters.get(broker);
     if (reporter === undefined) return {};
-    const checkLinks = checks.get(broker);
+    // A broker keeps checking a partner that it fails to reach, so that the cut is known before a shard moves across it.
+    const failing = (reporter.links.failing ?? []).map((link) => ({ from: broker, to: link.broker }));
+    const checkLinks = [
+      ...new Set([...(checks.get(broker) ?? []), ...this.#listNeeded(failing).map(({ to }) => to)]),
+    ];
     // Nobody can reach a broker while it is paused, so failures count only from the end of its last pause.
     const isSteady = reporter.atMs - reporter.steadySinceMs >= CUT_OFF_AFTER_MS;
+    const recentMs = this.#nowMs() - BEATS_TO_DOUBT * this.#liveness.heartbeatMs;
+    const isPresent = (id: string): boolean => (this.#reporters.get(id)?.atMs ?? -Infinity) >= recentMs;
     const cutOff = broken.flatMap(({ from, to, forMs }) =>
-      isSteady && to === broker && forMs >= CUT_OFF_AFTER_MS ? from : [],
+      isSteady && to === broker && forMs >= CUT_OFF_AFTER_MS && isPresent(from) ? from : [],
     );
-    return { ...(checkLinks && { checkLinks }), ...(cutOff.length > 0 && { cutOff }) };
+    return { ...(checkLinks.length > 0 && { checkLinks }), ...(cutOff.length > 0 && { cutOff }) };
   }
 
   forPlanner(): Pick<Reports, 'links'> {
-    const { broken } = this;
+    const broken = this.#listNeeded(this.broken);
     const unchecked = new Set(this.#listUnchecked());
     if (broken.length + unchecked.size === 0) return {};
     const cutOff = new Map<string, Set<string>>();
@@ -133,8 +149,10 @@ export class LinkBook {
     return BEATS_TO_HEAR * this.#liveness.heartbeatMs;
   }
 
-  get #hasHeardAll(): boolean {
-    return this.#nowMs() - this.#beganAtMs >= this.#hearingMs;
+  /** Returns those of the links that are between partners. */
+  #listNeeded<Link extends Pick<BrokenLink, 'from' | 'to'>>(links: readonly Link[]): Link[] {
+    const { brokers } = this.#state;
+    return links.filter(({ from, to }) => this.#partners.are(brokers.get(from), brokers.get(to)));
   }
 
   #listUnchecked(): string[] {
@@ -147,46 +165,48 @@ export class LinkBook {
       const reporter = this.#reporters.get(id);
       // Only its first heartbeat tells whether a broker takes part in the checks.
       const isAwaited = nowMs - Math.max(registeredAtMs, this.#beganAtMs) < this.#hearingMs;
-      if (reporter?.incarnation === incarnation ? !reporter.isCleared : isAwaited) unchecked.push(id);
+      const isInDoubt =
+        reporter?.incarnation === incarnation
+          ? reporter.reach === 'unchecked' || reporter.reach === 'unreachable'
+          : isAwaited;
+      if (isInDoubt && this.#partners.includes(row)) unchecked.push(id);
     }
-    return unchecked.length > 0 && needsLinks(this.#state) ? unchecked : [];
-  }
-
-  #withoutChecks(): Findings {
-    const marked = this.#hasHeardAll
-      ? [...this.#state.brokers.values()].filter(({ unreachable }) => unreachable)
-      : [];
-    return { ...NO_FINDINGS, verdicts: marked.map((row) => ({ row, unreachable: false })) };
+    return unchecked;
   }
 
   #judge(): Findings {
-    const heard = [...this.#reporters].flatMap(
-      ([id, { incarnation }]) => this.#heardRow(id, incarnation) ?? [],
-    );
+    const heard = [...this.#reporters]
+      .flatMap(([id, { incarnation }]) => this.#heardRow(id, incarnation) ?? [])
+      .sort((a, b) => compareStrings(a.zone ?? '', b.zone ?? '') || compareStrings(a.id, b.id));
+    const hasHeardAll = this.#nowMs() - this.#beganAtMs >= this.#hearingMs;
     const { failing, reached } = this.#gather(heard);
-    const lasting = failing.filter(({ forMs }) => forMs >= LINK_REPORTED_AFTER_MS);
-    const doubted = new Set(lasting.map(({ to }) => to));
     // A broker that has registered under an earlier Raft leader may lead many shards, so one failed round is not enough.
-    const isNew = ({ to }: Pick<BrokenLink, 'to'>): boolean =>
-      this.#state.brokers.get(to)!.registeredAtMs >= this.#beganAtMs;
-    const failed = new Set([...lasting, ...failing.filter(isNew)].map(({ from, to }) => `${from}>${to}`));
+    const isNew = (id: string): boolean => this.#state.brokers.get(id)!.registeredAtMs >= this.#beganAtMs;
+    const needed = this.#listNeeded(failing);
+    const lasting = needed.filter(({ forMs }) => forMs >= LINK_REPORTED_AFTER_MS);
+    const doubted = new Set(lasting.map(({ to }) => to));
+    const failed = new Set(
+      [...lasting, ...needed.filter(({ to }) => isNew(to))].map(({ from, to }) => `${from}>${to}`),
+    );
     const checks = new Map<string, string[]>();
     const verdicts: Findings['verdicts'][number][] = [];
-    for (const row of heard) {
+    for (const [place, row] of heard.entries()) {
       const { id, unreachable = false } = row;
       const reporter = this.#reporters.get(id)!;
-      reporter.isReached ||= reached.has(id);
-      reporter.isCleared ||= reporter.isReached;
-      if (reporter.isReached && !doubted.has(id) && !unreachable) continue;
-      const checkers = this.#checkers.of(id, heard);
+      if (reached.has(id)) reporter.reach = 'reached';
+      if (reporter.reach === 'reached' && !doubted.has(id) && !unreachable) continue;
+      const checkers = listCheckers(heard, place, this.#partners);
       for (const checker of checkers) checks.set(checker, [...(checks.get(checker) ?? []), id]);
-      const isClear = reached.has(id) || (checkers.length === 0 && this.#hasHeardAll);
-      const needed = isNew({ to: id }) && !reporter.isReached ? 1 : 2;
-      const isCut =
-        !isClear && checkers.length >= needed && checkers.every((from) => failed.has(`${from}>${id}`));
-      if (isCut) reporter.isReached = false;
-      if (unreachable ? isClear : isCut) verdicts.push({ row, unreachable: !unreachable });
-      reporter.isCleared = reporter.isReached || isClear;
+      if (checkers.length === 0) {
+        if (hasHeardAll && reporter.reach !== 'reached') reporter.reach = 'alone';
+      } else if (!reached.has(id)) {
+        const fewest = isNew(id) && reporter.reach !== 'reached' ? 1 : 2;
+        if (checkers.length >= fewest && checkers.every((from) => failed.has(`${from}>${id}`)))
+          reporter.reach = 'unreachable';
+        else if (reporter.reach === 'alone') reporter.reach = 'unchecked';
+      }
+      if (unreachable !== (reporter.reach === 'unreachable'))
+        verdicts.push({ row, unreachable: !unreachable });
     }
     const broken = failing.filter(
       ({ to, forMs }) => forMs >= LINK_REPORTED_AFTER_MS || this.#state.brokers.get(to)?.unreachable === true,
@@ -219,8 +239,16 @@ export class LinkBook {
   }
 }
 
-/** Whether some resource is durable. A cluster without resources counts too, so that its first stream finds the checks done. */
-function needsLinks({ resources }: StateView): boolean {
-  for (const { durable } of resources.values()) if (durable) return true;
-  return resources.size === 0;
+/**
+ * Chooses who checks the broker at `place` in a ring: the next two of its partners, and the one before it. The ring is
+ * sorted by zone, so a cut between zones leaves a broker with a checker on its own side.
+ */
+function listCheckers(ring: readonly BrokerRow[], place: number, partners: Partners): string[] {
+  const row = ring[place]!;
+  if (!partners.includes(row)) return [];
+  const isPartner = (other: BrokerRow): boolean => partners.are(row, other);
+  const others = [...ring.slice(place + 1), ...ring.slice(0, place)];
+  const first = others.find(isPartner);
+  const second = others.find((other) => other !== first && isPartner(other));
+  return [...new Set([first, second, others.findLast(isPartner)])].flatMap((other) => other?.id ?? []);
 }

@@ -117,7 +117,7 @@ export class BrokerUpkeep {
       const isSilent =
         leaseOver !== undefined ||
         (serves && liveness.isSilent(row) && !this.#leaderTerm.outages.excuses(row));
-      if (isSilent || row.downsAtMs !== undefined) this.#storeDampingDefault();
+      if (isSilent || row.unreachable === true || row.downsAtMs !== undefined) this.#storeDampingDefault();
       if (isSilent) this.#declare(row.id, row.incarnation, 'down', leaseOver);
     }
   }

@@ -42,10 +42,10 @@ async function expectServed(site: CutSite, withinMs: number): Promise<void> {
 
 describe('a broker with a wrong address', () => {
   it.each([1, 3])(
-    'gets no leadership of a stream with %i copies until it is corrected',
+    'beside a replicated stream gets no leadership of a stream with %i copies until it is corrected',
     (replicationFactor) =>
       play(THREE, async (site) => {
-        await site.produce({ replicationFactor });
+        await site.produce({ replicationFactor: 3 });
         await site.join('b4', { advertise: 'b4:1' });
         await site.expectAppends(60_000, 2_000);
         await site.admin.call('resource.create', { name: 'new', shards: 8, replicationFactor });
@@ -73,6 +73,18 @@ describe('a broker with a wrong address', () => {
         expect(ledBy(site, 'b4').length).toBeGreaterThanOrEqual(3);
       }),
   );
+
+  it('loses the leaderships that it got with the first stream of a cluster', () =>
+    play(TWO, async (site) => {
+      await site.join('b3', { advertise: 'b3:1' });
+      await site.world.pause(10_000);
+      await site.admin.call('resource.create', { name: 's', shards: 6, replicationFactor: 3, minInSync: 2 });
+      await site.world.pause(REFUSED_MS);
+      expect({ led: ledBy(site, 'b3'), states: site.rows.map(({ state }) => state) }).toEqual({
+        led: [],
+        states: Array.from({ length: 6 }, () => 'active'),
+      });
+    }));
 
   it('is found out if another broker answers there', () =>
     play(THREE, async (site) => {
@@ -103,7 +115,7 @@ describe('a broker with a wrong address', () => {
         warnings: [],
       });
 
-      await site.admin.call('resource.create', { name: 's', shards: 1, replicationFactor: 1 });
+      await site.admin.call('resource.create', { name: 's', shards: 1, replicationFactor: 2 });
       await site.world.pause(10_000);
       await site.admin.call('resource.create', {
         kind: 'cache',
@@ -162,7 +174,7 @@ describe('a cluster in which no broker reaches any other', () => {
         await site.join(id, { zone: `zone-${id}` });
       }
       await site.world.pause(15_000);
-      expect(unreachable(site)).toHaveLength(3);
+      expect({ marked: unreachable(site), warnings: site.warnings }).toEqual({ marked: [], warnings: [] });
       await scene(site);
     });
 
@@ -177,14 +189,35 @@ describe('a cluster in which no broker reaches any other', () => {
     }),
   );
 
-  it('is healthy, with a note, until a stream has several copies', () =>
+  it('places new shards as usual just after a restart', () =>
     playApart(async (site) => {
       await site.produce({ replicationFactor: 1 });
+      await site.brokers.get('b1')!.close();
+      site.kill('b1');
+      await site.join('b1', { zone: 'zone-b1' });
+      while (site.nodes.node.state.brokers.get('b1')!.lifecycle !== 'live') await site.world.pause(10);
+      await site.admin.call('resource.create', { name: 'new', shards: 6, replicationFactor: 1 });
+      await site.world.pause(15_000);
+      expect(site.ids.map((id) => ledBy(site, id).length)).toEqual([4, 4, 4]);
+    }));
+
+  it('has a note while a single copy cannot move', () =>
+    playApart(async (site) => {
+      await site.produce({ replicationFactor: 1 });
+      await site.admin.call('broker.drain', { id: 'b1' });
+      await site.world.pause(10_000);
       const { checks } = await site.admin.call('cluster.health');
+      expect(checks.find(({ name }) => name === 'links')).toMatchObject({
+        ok: true,
+        detail: expect.stringMatching(/^Note: b[23] cannot reach b1/),
+      });
+      expect(unreachable(site)).toEqual([]);
+    }));
+
+  it('is healthy until a stream has several copies', () =>
+    playApart(async (site) => {
+      await site.produce({ replicationFactor: 1 });
       expect(await failing(site)).toEqual([]);
-      expect(checks.find(({ name }) => name === 'links')!.detail).toMatch(
-        /^Note: b1 cannot be reached.* If clients cannot connect either, correct the --advertise/,
-      );
 
       await site.admin.call('resource.create', { name: 'copied', shards: 3, replicationFactor: 3 });
       await site.world.pause(15_000);
@@ -193,6 +226,58 @@ describe('a cluster in which no broker reaches any other', () => {
       );
     }));
 });
+
+describe('sites in separate networks', () => {
+  const playSites = (scene: (site: CutSite) => Promise<void>) =>
+    play({}, async (site) => {
+      const ids = ['a1', 'b1', 'c1', 'a2', 'b2', 'c2'];
+      for (const id of ids)
+        site.cut(
+          [id],
+          ids.filter((other) => other[0] !== id[0]),
+        );
+      for (const [n, id] of ids.entries()) await site.join(id, { zone: id[0]!, labels: { host: `h${n}` } });
+      for (const name of ['a', 'b', 'c']) {
+        const constraints = { zones: [name] };
+        await site.admin.call('resource.create', { name, shards: 2, replicationFactor: 2, constraints });
+      }
+      await site.world.pause(15_000);
+      await scene(site);
+    });
+
+  it('do not check each other, and can hand their shards over', () =>
+    playSites(async (site) => {
+      expect({ failing: await failing(site), warnings: site.warnings }).toEqual({
+        failing: [],
+        warnings: [],
+      });
+      await site.admin.call('broker.maintenance', { id: 'a1' });
+      await site.world.pause(5_000);
+      expect(ledBy(site, 'a1')).toEqual([]);
+    }));
+
+  it('forget their failed links once no stream spans them', () =>
+    playSites(async (site) => {
+      const links = async () =>
+        (await site.admin.call('cluster.health')).checks.find(({ name }) => name === 'links');
+      await site.admin.call('resource.create', { name: 'slip', shards: 6, replicationFactor: 2 });
+      await site.world.pause(10_000);
+      expect(await links()).toMatchObject({ ok: false });
+      await site.admin.call('resource.delete', { name: 'slip' });
+      await site.world.pause(5_000);
+      expect(await links()).toBeUndefined();
+    }));
+});
+
+it('the advice for a marked broker also names those that have tried, since they may all be at fault', () =>
+  play(THREE, async (site) => {
+    await site.produce({ replicationFactor: 3, minInSync: 2 });
+    site.cut(['b2', 'b3'], site.ids);
+    await site.world.pause(20_000);
+    expect((await failing(site)).find(({ name }) => name === 'links')!.detail).toMatch(
+      /firewall of b1.* If those are right, check that b1 is not short of CPU, and the outgoing connections of b2, b3 /,
+    );
+  }));
 
 it('a broker that cannot dial takes no leadership from the others, and both ends are named', () =>
   play(THREE, async (site) => {
@@ -215,8 +300,7 @@ it('a broker that cannot dial takes no leadership from the others, and both ends
 
 describe('a leader whose port is closed', () => {
   it.each([
-    { replicationFactor: 3, minInSync: 1 },
-    { replicationFactor: 2, minInSync: 1 },
+    { replicationFactor: 3, minInSync: 2 },
     { replicationFactor: 2, minInSync: 2 },
   ])('gives up its idle shards, with %j', (stream) =>
     play(THREE, async (site) => {
@@ -230,6 +314,53 @@ describe('a leader whose port is closed', () => {
       await site.verify();
     }),
   );
+
+  it.each([2, 3])(
+    'keeps its idle shards with %i copies and minInSync 1, until maintenance',
+    (replicationFactor) =>
+      play(THREE, async (site) => {
+        await site.produce({ replicationFactor, minInSync: 1 });
+        const led = ledBy(site, 'b1');
+        await closeWhileIdle(site, 'b1');
+        await site.world.pause(40_000);
+        expect(ledBy(site, 'b1')).toEqual(led);
+        expect(await failing(site)).toContainEqual(
+          expect.objectContaining({ name: 'links', severity: 'outage' }),
+        );
+        await site.admin.call('broker.maintenance', { id: 'b1' });
+        await expectServed(site, 5_000);
+      }),
+  );
+
+  it('gets no leaderships back for a while after the second time', () =>
+    play(THREE, async (site) => {
+      await site.produce({ replicationFactor: 3, minInSync: 2 });
+      const ledAfterCut = async () => {
+        close(site, 'b1');
+        await site.world.pause(15_000);
+        site.heal();
+        await site.world.pause(30_000);
+        return ledBy(site, 'b1').length;
+      };
+      expect([await ledAfterCut(), await ledAfterCut()]).toEqual([2, 0]);
+      await site.world.pause(120_000);
+      expect(ledBy(site, 'b1')).toHaveLength(2);
+    }));
+
+  it('does not leave a shard to a copy that has missed a heartbeat', () =>
+    play(TWO, async (site) => {
+      await site.produce({ replicationFactor: 2, minInSync: 1 });
+      const led = ledBy(site, 'b1');
+      await closeWhileIdle(site, 'b1');
+      await site.world.pause(15_000);
+      site.machines.network.setCut('b2', 'n1', true);
+      await site.world.pause(2_600);
+      await site.admin.call('broker.maintenance', { id: 'b1' });
+      await site.world.pause(15_000);
+      expect(site.rows.filter(({ shard }) => led.includes(shard))).toMatchObject(
+        led.map(() => ({ leader: 'b1', inSync: expect.arrayContaining(['b1']) })),
+      );
+    }));
 
   it('keeps a shard whose appends it acknowledges alone, and every way to remove it says so', () =>
     play(THREE, async (site) => {

@@ -47,7 +47,7 @@ interface Watched {
 /**
  * Finds out which other brokers this one cannot reach, and says so in the log and in heartbeats. It checks a broker for
  * as long as the nodes ask for that. After a connection for copying has failed, it checks that broker until a check
- * passes, even if it follows nothing there any more. The nodes then know of the cut before they move a shard across it.
+ * passes, or until it follows no durable shard there.
  */
 export class LinkChecks {
   readonly #options: LinkChecksOptions;
@@ -124,7 +124,7 @@ export class LinkChecks {
     if (this.#watched.get(broker) !== watched) return;
     const isNews = result !== null && result.incarnation !== watched.result?.incarnation;
     watched.result = result;
-    watched.isSuspect &&= result?.failure !== null && this.#options.view.brokers.has(broker);
+    watched.isSuspect &&= result?.failure !== null && this.#followsDurableShardOf(broker);
     if (result !== null) this.#log(broker, watched, result);
     if (this.#dropIfDone(broker, watched)) return;
     const pauseMs = AGAIN_AFTER_MS[result?.failure === null ? 'success' : 'failure'];

@@ -135,6 +135,22 @@ describe('damping', () => {
     expect(flap()).toBe(0);
   });
 
+  it.each([
+    [8, [0, 0, 0]],
+    [9, [0, 2, 4]],
+  ])('at cluster version %i follows the ends of a time as unreachable with %j minutes', (to, quiet) => {
+    h.ok({ type: 'raiseVersion', to });
+    h.ok({ type: 'setPolicy', expectedRevision: null, patch: { dampAfterDowns: 1 } });
+    const { incarnation } = h.broker('b1');
+    const cut = (): number => {
+      pass(MINUTE);
+      for (const unreachable of [true, false, false])
+        h.ok({ type: 'setCondition', broker: 'b1', incarnation, unreachable });
+      return ((h.broker('b1').damping?.untilMs ?? h.timeMs) - h.timeMs) / MINUTE;
+    };
+    expect([cut(), cut(), cut()]).toEqual(quiet);
+  });
+
   it('starts from zero after an operator has ended it', () => {
     expect([flap(), flap()]).toEqual([2, 4]);
     h.ok(mode('damping', null));

@@ -48,7 +48,6 @@ describe('a leader', () => {
         replicas: ['b1', 'b2', 'b3'],
         inSync: ['b1', 'b2', 'b3'],
         minInSync: 2,
-        hasWaitingAppend: false,
         isComplete: () => true,
         keepsUp: () => false,
         ...shard,
@@ -61,6 +60,11 @@ describe('a leader', () => {
   it('resigns if no follower reaches it, but not while one keeps up over an open connection', () => {
     expect(heirs()).toEqual(['b2', 'b3']);
     expect(heirs({ keepsUp: (id) => id === 'b3' })).toEqual([]);
+  });
+
+  it('with minInSync 1 resigns only for a stop, a drain or maintenance', () => {
+    const own = [{}, { unreachable: true }, { shutdown: 'stopping' }, { drain: true }, { maintenance: {} }];
+    expect(own.map((b1) => heirs({ minInSync: 1 }, { b1 }).length)).toEqual([0, 0, 2, 2, 2]);
   });
 
   it('that exits leaves its shard to a copy that is cut off, but not to one that has merely stopped copying', () => {
