@@ -170,6 +170,10 @@ export const FEATURES = {
     since: 9,
     changes: '`nextMinInSync` of a resource, which an entry that raises its replication factor sets',
   },
+  dampedLinks: {
+    since: 9,
+    changes: 'the entry that ends `unreachable` of a broker counts as a down, and may damp the broker',
+  },
 } as const satisfies Record<string, FeatureRow>;
 
 export type Feature = keyof typeof FEATURES;
