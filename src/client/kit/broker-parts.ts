@@ -76,6 +76,7 @@ export class BrokerParts {
   readonly #unfit = new Set<string>();
   /** The Raft term of the last heartbeat. A new Raft leader must be told everything again. */
   #term = 0;
+  #beatAtMs = -Infinity;
 
   constructor(options: ReplicatedBrokerOptions, owner: Owner) {
     const { id, clock, log, storage } = options;
@@ -159,6 +160,22 @@ export class BrokerParts {
     this.#owner.served.endBlockedAppends();
     this.#withoutLease.set(this.#endBlockedAppends, BLOCKED_CHECK_MS);
   };
+
+  /** Does the work that grows with the number of shards. Reads may ask for many heartbeats a second, and those do not repeat it. */
+  #beat(term: number, loadReportMs: number | undefined, checkAwaited: boolean): void {
+    const nowMs = this.#options.clock.now();
+    const isNewTerm = term !== this.#term;
+    if (!isNewTerm && nowMs - this.#beatAtMs < this.client.heartbeatMs / 2) return;
+    this.#beatAtMs = nowMs;
+    this.#term = term;
+    this.#reporter.beat(isNewTerm);
+    this.#copyReporter.beat(isNewTerm);
+    this.confirmer.beat();
+    this.loads.beat(loadReportMs);
+    this.#discards.beat();
+    this.#upkeep.beat();
+    this.#check.beat(checkAwaited);
+  }
 
   #noteCutOff(brokers: readonly string[]): void {
     if (this.#cutOff.size === 0 && brokers.length > 0)
@@ -249,6 +266,7 @@ export class BrokerParts {
     return {
       onRegistered: (incarnation, resumed) => {
         log.info({ incarnation, resumed }, 'registered');
+        this.#beatAtMs = -Infinity;
         if (!resumed) this.keeper.startOver();
       },
       onView: (update) => {
@@ -259,14 +277,7 @@ export class BrokerParts {
       onHeartbeat: ({ term, loadReportMs, checkAwaited = false, checkLinks = [], cutOff = [] }) => {
         this.#noteCutOff(cutOff);
         this.#links.ask(checkLinks);
-        this.#reporter.beat(term !== this.#term);
-        this.#copyReporter.beat(term !== this.#term);
-        this.confirmer.beat();
-        this.loads.beat(loadReportMs);
-        this.#discards.beat();
-        this.#upkeep.beat();
-        this.#check.beat(checkAwaited);
-        this.#term = term;
+        this.#beat(term, loadReportMs, checkAwaited);
         this.#withoutLease.set(this.#endBlockedAppends, this.client.leaseLeftMs);
         if (this.client.hasLease()) onLease?.();
       },

@@ -64,9 +64,7 @@ export class Confirmer {
 
   async #confirm(confirmed: readonly Confirmed[]): Promise<void> {
     // The watch may show a shard as active before the answer says how long those leases last.
-    const unknown = confirmed.filter(
-      ({ led }) => !this.#leasedUntilMs.has(led) && led.row.replicas.length > 1,
-    );
+    const unknown = confirmed.filter(({ led }) => !this.#leasedUntilMs.has(led));
     for (const { led } of unknown) this.#leasedUntilMs.set(led, Infinity);
     try {
       const results = await this.#client.confirm(

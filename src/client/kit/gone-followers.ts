@@ -45,7 +45,7 @@ export class GoneFollowers {
     this.#closed.delete(broker);
   }
 
-  /** Called when a connection has closed over which the broker followed shards. */
+  /** Called when a connection has broken over which the broker followed shards. */
   lost(broker: string): void {
     this.#closed.add(broker);
   }

@@ -410,6 +410,7 @@ export class LedShard {
 
   /** Takes a copy that is gone out of the in-sync set, if enough others keep up. */
   goOnWithout(copy: string): void {
+    if (this.#followers.get(copy)?.isQuiet === true) return;
     const nowMs = this.#clock.now();
     const isLeaving = lagMs(this.#state, copy, nowMs) === Infinity;
     if (isLeaving || !mayLeaveAtOnce(this.#state, copy, this.#row.minInSync ?? 1, nowMs)) return;

@@ -1,3 +1,4 @@
+import { isServing } from '../../../placement/model/broker/broker.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { SyncTimes } from '../../platform/disk/sync-times.ts';
 import type { WatchedAssignment } from '../../protocol/index.ts';
@@ -368,6 +369,8 @@ export class ShardKeeper {
     const { view } = this.#options;
     const incarnation = view.countsFrom(id) ?? Infinity;
     for (const led of this.led.values()) led.forget(id, incarnation);
+    // What is known of an earlier outage must not count against a broker that has returned.
+    if (isServing(view.brokers.get(id))) this.gone.heard(id);
     const sink = this.#sinks.get(id);
     if (sink !== undefined && sink.address === view.brokers.get(id)?.addresses[COPY_ADDRESS]) return;
     for (const row of view.assignments.values()) if (row.leader === id) this.#carryOut(row.shard);

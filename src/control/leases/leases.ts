@@ -19,6 +19,7 @@
  * the longest lease that the log records (`longest-lease.ts`).
  */
 import { hasFeature, type Reports } from '../../../placement/model/index.ts';
+import { keepsRecords } from '../../command/index.ts';
 import type { AssignmentRow, BrokerRow, Change } from '../../state/index.ts';
 import type { ControlOptions } from '../options.ts';
 import type { Proposer } from '../upkeep/proposals.ts';
@@ -70,16 +71,18 @@ export class Leases {
   }
 
   /**
-   * Returns for how long an earlier leader of a shard may still have a lease, ms. That broker is still among the shard's
-   * copies, since a copy is not dropped while its broker is gone and has a lease.
+   * Returns a function that says for how long an earlier leader of a shard may still have a lease, ms. That may be any other
+   * of its copies, or any broker that is down, since a move may have dropped its copy meanwhile.
    */
-  leasedForMs({ leader, replicas }: AssignmentRow, nowMs: number): number {
+  earlierLeaders(nowMs: number): (row: AssignmentRow) => number {
     const { node, timings } = this.#options;
-    const others = replicas.flatMap((id) => (id === leader ? [] : (node.state.brokers.get(id) ?? [])));
-    return Math.max(
-      0,
-      ...others.map((row) => (row.imported ? 0 : leaseEndMs(row, timings, node.state) - nowMs)),
-    );
+    const { brokers } = node.state;
+    const leftMs = (row: BrokerRow | undefined): number =>
+      row === undefined || row.imported ? 0 : leaseEndMs(row, timings, node.state) - nowMs;
+    const down = [...brokers.values()].filter((row) => row.lifecycle === 'down' && keepsRecords(row));
+    const ofDownMs = Math.max(0, ...down.map(leftMs));
+    return ({ leader, replicas }) =>
+      Math.max(ofDownMs, ...replicas.map((id) => (id === leader ? 0 : leftMs(brokers.get(id)))));
   }
 
   forPlanner(

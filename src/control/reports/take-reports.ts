@@ -204,11 +204,11 @@ export async function confirm(
 
 /** Tells a new leader from when on it is the only broker that lists its shard. */
 function withLeases(leaderTerm: LeaderTerm, state: StateView, { results }: ShardResults): ShardResults {
-  const nowMs = leaderTerm.nowMs();
+  const leasedForMsOf = leaderTerm.leases.earlierLeaders(leaderTerm.nowMs());
   return {
     results: results.map((result) => {
       const row = assignmentWithId(state, result.shard);
-      const leasedForMs = row === undefined ? 0 : Math.ceil(leaderTerm.leases.leasedForMs(row, nowMs));
+      const leasedForMs = row === undefined ? 0 : Math.ceil(leasedForMsOf(row));
       return leasedForMs === 0 ? result : { ...result, leasedForMs };
     }),
   };

@@ -142,6 +142,27 @@ describe('a leader', () => {
     await w.until('the listing', () => successor.shards().length === 1);
   });
 
+  it('that is cut off and loses its copy to a move is still the only broker that lists the shard', async () => {
+    const w = await LoadedWorld.start(4, { replicationFactor: 3 });
+    const { leader, replicas } = rowOf(w);
+    const all = ['b1', 'b2', 'b3', 'b4'];
+    const to = all.find((id) => !replicas.includes(id))!;
+    cut(w, leader, ['n1', 'n2', ...all.filter((id) => id !== leader)]);
+    await failoverTime(w, leader);
+    await w.ask('move.start', {
+      shard,
+      to,
+      role: 'leader',
+      from: null,
+      expectedGeneration: null,
+      request: null,
+      dryRun: false,
+    });
+    await w.until('the move', () => rowOf(w).leader === to && rowOf(w).state === 'active');
+    expect(w.of(leader).broker.shards()).toHaveLength(1);
+    await w.until('the listing', () => w.of(to).broker.shards().length === 1);
+  });
+
   it('that has lost only the nodes keeps its shard and its reads until its lease ends', async () => {
     const { w, leader } = await start();
     cut(w, leader, ['n1', 'n2']);

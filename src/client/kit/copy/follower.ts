@@ -214,6 +214,11 @@ export class Follower {
     this.#send?.({ type: 'acknowledged', shard, epoch, end });
   }
 
+  /** Whether the copy is connected and never says `alive`, so that its silence may be a slow disk. */
+  get isQuiet(): boolean {
+    return this.#send !== null && !this.#answersProbes;
+  }
+
   /** Asks the copy whether it still follows this epoch. Returns `false` if it cannot be asked. */
   probe(round: number): boolean {
     if (this.#send === null || !this.#answersProbes) return false;

@@ -50,12 +50,12 @@ export class CopySource {
     });
     this.#link = new Link(connection, host.clock);
     connection.onMessage = (frame) => this.#take(frame);
-    connection.onClose = () => this.#ended();
+    connection.onClose = (code) => this.#ended(code);
   }
 
   close(code: number, reason: string): void {
     this.#connection.close(code, reason);
-    this.#ended();
+    this.#ended(code);
   }
 
   #take(frame: string | Uint8Array): void {
@@ -146,11 +146,11 @@ export class CopySource {
     return true;
   }
 
-  #ended(): void {
+  #ended(code: number): void {
     this.#isEnded = true;
     this.#outbox.close();
     if (this.#broker !== null && this.#following.size > 0) {
-      this.#host.followers?.()?.lost(this.#broker);
+      if (code !== CLOSE.normal) this.#host.followers?.()?.lost(this.#broker);
       for (const shard of this.#following) this.#host.led(shard)?.detach(this.#broker, this.#outbox.send);
     }
     this.#following.clear();
