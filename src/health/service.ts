@@ -54,7 +54,7 @@ const ADVICE: Partial<Record<ShardCause, (count: CauseCount, state: Advised) => 
   not_confirmed: (count) =>
     count.error === undefined
       ? readTheLog(count)
-      : `start such a broker. If none can return, run evenkeel shard adopt ${count.shard} --from ${count.broker}`,
+      : `start such a broker. If none can return, run evenkeel shard adopt ${count.shard} --from ${count.broker}, and add brokers or lower minInSync`,
   not_drained: (count, { brokers }) =>
     readTheLog(count) +
     (hasWorkerLabel(brokers.get(count.broker ?? '')?.labels)

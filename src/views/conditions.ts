@@ -40,6 +40,9 @@ interface Reported {
   readonly error: string | undefined;
 }
 
+/** A leader that has not confirmed for this long, while its other copies in sync are down, is taken to wait for them, ms. */
+const COMPARISON_MS = 3_000;
+
 const SERVED: ShardCondition = { condition: 'served', cause: null, forMs: null };
 
 /** The conditions of shards at one moment. Create a new one for each request. */
@@ -95,6 +98,12 @@ export class Conditions {
     const reported = this.#reported.get(shard);
     const waitedMs = ofRow === null ? reported?.forMs : this.#waits.get(shard);
     const isRun = owner?.presence === 'up' && owner.resources?.has(resource) !== false;
+    const comparison = durable === true && row !== undefined ? this.#comparisonText(row) : undefined;
+    const limitMs = (): number =>
+      Math.min(
+        fenceTimeoutOf(this.state.brokers.get(leader), this.state.policy),
+        comparison === undefined ? Infinity : COMPARISON_MS,
+      );
     const cause = diagnoseShard({
       resource,
       isExclusive: exclusive !== false,
@@ -102,9 +111,7 @@ export class Conditions {
       owner,
       lastWorkers: isRun ? undefined : this.#lastWorkersOf(resource),
       reported: reported?.cause ?? (this.#partial.has(leader) ? 'unreported' : undefined),
-      isOverdue:
-        waitedMs !== undefined &&
-        waitedMs >= fenceTimeoutOf(this.state.brokers.get(leader), this.state.policy),
+      isOverdue: waitedMs !== undefined && waitedMs >= limitMs(),
       isStale: this.observed === null,
     });
     if (cause === null) return SERVED;
@@ -118,7 +125,7 @@ export class Conditions {
       };
     }
     const ownError = cause === 'handler_fails' || cause === 'appends_stall' ? reported?.error : undefined;
-    const error = cause === 'not_confirmed' && durable === true ? this.#comparisonText(row!) : ownError;
+    const error = cause === 'not_confirmed' ? comparison : ownError;
     const ownMs = cause === reported?.cause ? reported.forMs : waitedMs;
     const forMs = this.observed && (this.#absentForMs(leader, this.observed.nowMs) ?? ownMs ?? null);
     return { condition: conditionFor(cause), cause, forMs, ...(error !== undefined && { error }) };

@@ -73,6 +73,12 @@ export class ServedShards implements DataHost {
     const running = this.#running();
     const led = running?.keeper.led.get(shard);
     if (led !== undefined && !this.#isClosing && this.#leads(shard, 'active')) return led;
+    if (led?.awaitsComparison === true) {
+      const why = `broker ${this.#id} has stopped uncleanly, and leads ${shard} only once it has met another copy in sync`;
+      throw new EvenkeelError('unavailable', `${why}; retry, or see \`evenkeel cluster health\``, {
+        leader: this.#id,
+      });
+    }
     const row = running?.client.view.assignments.get(shard);
     const owner = row !== undefined &&
       row.leader !== this.#id && { owner: { leader: row.leader, epoch: row.epoch } };

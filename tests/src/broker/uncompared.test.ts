@@ -72,13 +72,14 @@ describe.each([
 
 it('says what the shard waits for, and how to end the wait', async () => {
   const { w, old, sound } = await afterOutage('leader', 10);
-  const observed = { nowMs: w.state.timeMs, absent: [], reports: [], waits: [[shard, LONG_MS] as const] };
+  const observed = { nowMs: w.state.timeMs, absent: [], reports: [], waits: [[shard, 3_000] as const] };
   const condition = new Conditions(w.state, observed).of(shard);
   const count = { ...condition, resource: 'stream:s', shards: 1, shard, broker: old };
   const [{ ok, detail }] = serviceChecks({ state: w.state, observed }, [count]);
   expect(ok).toBe(false);
   expect(detail).toContain(`compare its copy with the one on ${sound.join(' or ')}`);
   expect(detail).toContain(`evenkeel shard adopt ${shard} --from ${old}`);
+  await expect(w.of(old).broker.read(shard)).rejects.toThrow('once it has met another copy in sync');
 });
 
 it('stays uncompared through a clean restart', async () => {
