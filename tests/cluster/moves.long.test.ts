@@ -337,7 +337,7 @@ describe('a real destination that hangs after the fence', () => {
       const row = (): WatchedAssignment | undefined => seen.rows.get(shard);
       const fenced = () => seen.history.find((each) => each.shard === shard && each.move?.step === 'fenced');
       await rpc(node, 'broker.drain', { id: 'b2' });
-      await rpc(node, 'resource.create', { kind: 'stream', name, shards: 1 });
+      await rpc(node, 'resource.create', { kind: 'stream', name, shards: 1, replicationFactor: 1 });
       await until('its leader', async () => row()?.state === 'active');
       await rpc(node, 'broker.undrain', { id: 'b2' });
       await rpc(node, 'move.start', { shard, to: 'b2' });

@@ -202,6 +202,7 @@ describe('the examples', () => {
     const served = await start('node', address, `127.0.0.1:${peerPort}`, join(directory, 'data'));
     const broker = await start('broker', 'b1', address);
     expect(node(project, 'out/admin.js', 'payments', address)).toContain('leaders per broker: {"b1":6}');
+    await rpc(address, 'resource.alter', { name: 'payments', replicationFactor: 1, minInSync: 1 });
 
     endpoints = address;
     const worker = await start('counter/service', 'w1', join(directory, 'counters'));
