@@ -49,13 +49,14 @@ function countOf(producers: readonly Producers[]): number {
   return producers.reduce((sum, { count }) => sum + count, 0);
 }
 
+function recordsOn(site: StreamSite, id: string): number {
+  return (site.brokers.get(id)?.copies() ?? []).reduce((sum, { start, end }) => sum + end - start, 0);
+}
+
 /** Makes the broker's records, also the deleted ones, use up its disk. A write to a full disk fails, which stops the broker and so fails the run. */
 function limitDisk(site: StreamSite, id: string, sizeBytes: number): void {
   const freeBytes = (): number => {
-    const records = (site.brokers.get(id)?.copies() ?? []).reduce(
-      (sum, { start, end }) => sum + end - start,
-      site.machines.disk(id).deadRows,
-    );
+    const records = recordsOn(site, id) + site.machines.disk(id).deadRows;
     return Math.max(0, sizeBytes - records * site.setting.recordBytes);
   };
   Object.defineProperties(site.machines.disk(id).faults, {
@@ -93,6 +94,7 @@ async function play(site: StreamSite, producers: readonly Producers[]): Promise<
     throw new Error('untrue: health does not say that appends are refused');
   for (const each of producers) await each.verify();
 
+  const heldWhenFull = new Map(BROKERS.map((id) => [id, recordsOn(site, id)]));
   for (const broker of site.brokers.values())
     for (const { shard, end } of broker.copies()) await broker.trim(shard, end);
   const [trimmedAtMs, countWhenFull] = [world.nowMs, countOf(producers)];
@@ -108,10 +110,10 @@ async function play(site: StreamSite, producers: readonly Producers[]): Promise<
   }
   for (const each of producers) each.stop();
   // The other two copies can take all those appends, so only this shows a follower that has stayed full.
-  for (
-    const endMs = world.nowMs + RESUME_MS;
-    site.rows.some(({ inSync }) => inSync.length < BROKERS.length);
-  ) {
+  // One that has taken as many records as before has rightly filled again, since a larger disk sets the count.
+  const isStuck = (id: string): boolean =>
+    site.rows.some(({ inSync }) => !inSync.includes(id)) && recordsOn(site, id) < heldWhenFull.get(id)!;
+  for (const endMs = world.nowMs + RESUME_MS; BROKERS.some(isStuck);) {
     if (world.nowMs > endMs) throw new Error('no progress: a copy stays out of sync after the trim');
     await world.pause(200);
   }
