@@ -75,7 +75,7 @@ export class Drafts<Document> {
     edit: Edit<Document, T>,
     due: AlarmTry | null,
   ): Draft<T> | Promise<Draft<T>> {
-    const { resource, clock, reports, options } = this.#parts;
+    const { resource, clock, options } = this.#parts;
     // The empty document is copied too, since a program may return the same object for every key.
     const before = stored?.json ?? this.#emptyJson(key);
     const aborted = new LazySignal();
@@ -116,7 +116,9 @@ export class Drafts<Document> {
       if (isDeleted && alarmAtMs !== null) throw invalid('setAlarm: a deleted document cannot have an alarm');
       return {
         result,
-        content: isDeleted ? null : { json: jsonOf(document, { resource, key, before }, reports), alarmAtMs },
+        content: isDeleted
+          ? null
+          : { json: jsonOf(document, stored, { resource, key }), alarmAtMs, isOwn: true },
         // A closure made here would keep the document alive until the write has ended.
         onStored: callbacks.length === 0 ? null : this.#callAll.bind(this, key, callbacks),
       };
@@ -127,9 +129,9 @@ export class Drafts<Document> {
   }
 
   #emptyJson(key: string): string {
-    const { resource, reports, options } = this.#parts;
+    const { resource, options } = this.#parts;
     const { empty } = options;
-    return empty === undefined ? '{}' : jsonOf(empty(key, resource), { resource, key, before: '' }, reports);
+    return empty === undefined ? '{}' : jsonOf(empty(key, resource), null, { resource, key });
   }
 
   async #watch<T>(key: string, returned: T | Promise<T>, aborted: LazySignal): Promise<T> {

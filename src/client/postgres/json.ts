@@ -1,55 +1,128 @@
-// Turns a document into JSON, and warns of values that do not survive the trip. Programs rely on their being accepted.
+// Turns a document into JSON, and refuses one with a value that would not come back as it is.
 import { EvenkeelError } from '../../errors.ts';
-import { keyText } from '../worker/keys/key-text.ts';
-import type { Reports } from './reports.ts';
+import type { Content } from './rows.ts';
 
-/** `JSON.stringify` escapes half of a surrogate pair and NUL like this. The backslashes before it must pair up. */
-const UNREADABLE_ESCAPE = /(?<!\\)(?:\\\\)*\\u(?:d[89a-f]|0000)/;
+/** PostgreSQL stores these in a document, but its JSON operators then fail for every query that meets the row. */
+const UNREADABLE = /\0|\p{Surrogate}/u;
+/** A number with up to 15 digits and a short exponent always survives as a double. */
+const LONG_NUMBER = /\d[\d.]{15}|\d[eE][+-]?\d{3}/;
+const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+const NO_NUMBERS: ReadonlySet<number> = new Set();
 
-interface Origin {
-  readonly resource: string;
-  readonly key: string;
-  /** The JSON that the document was made from, if any. */
-  readonly before: string;
+/** What is wrong with a value. The path is completed on the way out, so that a sound document needs none. */
+interface Problem {
+  readonly what: string;
+  readonly path: (string | number)[];
 }
 
-export function jsonOf(document: unknown, { resource, key, before }: Origin, reports: Reports): string {
-  const json = document instanceof Promise ? undefined : (JSON.stringify(document) as string | undefined);
-  if (json === undefined) {
-    const message = 'a document must be a JSON value, and not undefined, a function or a promise';
-    throw new EvenkeelError('invalid_argument', message);
-  }
-  const warn = (reason: string, what: string): void =>
-    reports.warn(reason, `the document of the key ${keyText(key)} of ${resource} has ${what}`, {
-      resource,
-      key,
-    });
-  // A new `Map` or `Set` shows as a further `{}`, so most documents need no search.
-  if (
-    !reports.hasWarned('lost_collection') &&
-    countEmpty(json) > countEmpty(before) &&
-    hasCollection(document)
-  )
-    warn('lost_collection', 'a Map or Set, which is stored as {}: use an object or an array');
-  if (!reports.hasWarned('unreadable_text') && json.includes('\\u') && UNREADABLE_ESCAPE.test(json))
-    warn(
-      'unreadable_text',
-      "a NUL or half of a surrogate pair, as after cutting an emoji in two. It is stored, but PostgreSQL's JSON operators fail on that row: use toWellFormed()",
-    );
+interface Search {
+  /** The JSON that the document was made from. Text that it already has is kept. */
+  readonly before: string;
+  /** What `JSON.parse` has made of the numbers that it could not hold. */
+  readonly rounded: ReadonlySet<number>;
+  /** Whether texts are checked too. That costs much, so it is done only if the JSON has an escape. */
+  readonly readsTexts: boolean;
+  readonly parents: object[];
+}
+
+/** @param stored - what the document was made from, if anything */
+export function jsonOf(
+  document: unknown,
+  stored: Content | null,
+  about: { resource: string; key: string },
+): string {
+  const before = stored?.json ?? '';
+  const rounded = stored?.isOwn === true || !LONG_NUMBER.test(before) ? NO_NUMBERS : roundedIn(before);
+  const check = (readsTexts: boolean): void => {
+    const problem = findProblem(document, '', { before, rounded, readsTexts, parents: [] });
+    if (problem === null) return;
+    const path = `$${problem.path.map(stepText).join('')}`;
+    const message = `a document must be a JSON value, but ${path} is ${problem.what}`;
+    throw new EvenkeelError('invalid_argument', message, { reason: 'bad_value', path, ...about });
+  };
+  check(false);
+  const json = JSON.stringify(document);
+  if (json.includes('\\u')) check(true);
   return json;
 }
 
-function countEmpty(json: string): number {
-  let count = 0;
-  for (let at = json.indexOf('{}'); at >= 0; at = json.indexOf('{}', at + 2)) count++;
-  return count;
+function findProblem(given: unknown, name: string | number, search: Search): Problem | null {
+  const value = hasToJson(given) ? given.toJSON(String(name)) : given;
+  if (value === null) return given instanceof Date ? found('an invalid Date') : null;
+  if (typeof value === 'object') {
+    const { parents } = search;
+    if (parents.includes(given as object)) return found('an object that contains itself');
+    parents.push(given as object);
+    const problem = Array.isArray(value) ? findInArray(value, search) : findInObject(value, search);
+    parents.pop();
+    return problem;
+  }
+  if (typeof value === 'string') return findInText(value, search);
+  if (typeof value === 'boolean') return null;
+  if (typeof value === 'bigint') return found('a BigInt');
+  if (typeof value !== 'number') return found(value === undefined ? 'undefined' : `a ${typeof value}`);
+  if (search.rounded.has(value))
+    return found('a stored number that JavaScript would round: store it as a string');
+  return Number.isFinite(value) ? null : found(String(value));
 }
 
-function hasCollection(document: unknown): boolean {
-  let isFound = false;
-  JSON.stringify(document, (_name, value: unknown) => {
-    isFound ||= value instanceof Map || value instanceof Set;
-    return value;
-  });
-  return isFound;
+function findInArray(items: readonly unknown[], search: Search): Problem | null {
+  for (let at = 0; at < items.length; at++) {
+    const problem = findProblem(items[at], at, search);
+    if (problem !== null) return below(at, problem);
+  }
+  return Object.values(items).length > items.length ? found('an array with named properties') : null;
+}
+
+function findInObject(object: object, search: Search): Problem | null {
+  const prototype = Object.getPrototypeOf(object) as object | null;
+  // Another realm, such as that of a test runner, has an `Object.prototype` of its own.
+  if (prototype !== Object.prototype && prototype !== null && Object.getPrototypeOf(prototype) !== null)
+    return found(
+      `an instance of ${object.constructor.name}: use a plain object or an array, or give it toJSON`,
+    );
+  for (const name of Object.keys(object)) {
+    const value = (object as Record<string, unknown>)[name];
+    // A property that is left out is still `undefined` when it is read.
+    const problem =
+      value === undefined ? null : (findInText(name, search) ?? findProblem(value, name, search));
+    if (problem !== null) return below(name, problem);
+  }
+  return null;
+}
+
+function findInText(text: string, { readsTexts, before }: Search): Problem | null {
+  return readsTexts && UNREADABLE.test(text) && !before.includes(JSON.stringify(text))
+    ? found("text with a NUL or half of a surrogate pair, on which PostgreSQL's JSON operators fail")
+    : null;
+}
+
+function hasToJson(value: unknown): value is { toJSON(name: string): unknown } {
+  const mayHave = (typeof value === 'object' && value !== null) || typeof value === 'bigint';
+  return mayHave && typeof (value as { toJSON?: unknown }).toJSON === 'function';
+}
+
+function roundedIn(json: string): Set<number> {
+  const rounded = new Set<number>();
+  for (const [token] of json.matchAll(STRING_OR_NUMBER))
+    if (!token.startsWith('"') && digitsOf(token) !== digitsOf(String(Number(token))))
+      rounded.add(Number(token));
+  return rounded;
+}
+
+/** Returns the significant digits, which are the same for all spellings of a number. */
+function digitsOf(number: string): string {
+  return /[1-9](?:\d*[1-9])?/.exec(number.replace(/[eE].*|\./g, ''))?.[0] ?? '';
+}
+
+function found(what: string): Problem {
+  return { what, path: [] };
+}
+
+function below(step: string | number, { what, path }: Problem): Problem {
+  return { what, path: [step, ...path] };
+}
+
+function stepText(step: string | number): string {
+  return typeof step === 'string' && /^[a-z_]\w*$/i.test(step) ? `.${step}` : `[${JSON.stringify(step)}]`;
 }

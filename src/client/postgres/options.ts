@@ -87,7 +87,7 @@ export interface PostgresStoreOptions<Document>
   readonly maxBytes?: number | undefined;
   /** Gets the failures of alarms, and slow edits. By default they are written to standard error. */
   readonly onError?: ((error: EvenkeelError) => void) | undefined;
-  /** Gets each kind of probable mistake once, such as a `Map` in a document. By default they are written to standard error. */
+  /** Gets each kind of probable mistake once, such as a missing time limit. By default they are written to standard error. */
   readonly onWarning?: ((warning: EvenkeelError) => void) | undefined;
 }
 

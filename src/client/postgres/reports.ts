@@ -18,13 +18,9 @@ export class Reports {
     send(error, this.#onError);
   }
 
-  hasWarned(reason: string): boolean {
-    return this.#warned.has(reason);
-  }
-
   /** Reports a probable mistake that the store accepts, once for each reason. `onError` never gets it, since that may page somebody. */
   warn(reason: string, message: string, data: object = {}): void {
-    if (this.hasWarned(reason)) return;
+    if (this.#warned.has(reason)) return;
     this.#warned.add(reason);
     send(new EvenkeelError('invalid_argument', message, { reason, ...data }), this.#onWarning);
   }

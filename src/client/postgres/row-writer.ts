@@ -138,7 +138,7 @@ export class RowWriter {
 }
 
 function writtenBy({ content, next }: Write, version = next): Row | null {
-  return content && { json: content.json, alarmAtMs: content.alarmAtMs, version };
+  return content && { json: content.json, alarmAtMs: content.alarmAtMs, isOwn: true, version };
 }
 
 function isOwn(row: Row | null, { next }: Write, ownsAbsence: boolean): boolean {

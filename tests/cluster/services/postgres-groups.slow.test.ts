@@ -125,8 +125,8 @@ describe('different keys', () => {
   it('share the statements of their loads and changes', async (context) => {
     const { carts, pool } = await start(context, { onAlarm() {} });
     await pool.query(
-      `INSERT INTO evenkeel_documents (resource, key, data) SELECT 'carts', key, json_build_object('items', ARRAY[key]) FROM unnest($1::text[]) key`,
-      [KEYS],
+      `INSERT INTO evenkeel_documents (resource, key, data) SELECT 'carts', key, json_build_object('items', ARRAY[key], 'old', $2::json) FROM unnest($1::text[]) key`,
+      [KEYS, JSON.stringify('\0\ud800')],
     );
     let statements = 0;
     carts.intercept = (_, send) => (statements++, send());

@@ -293,14 +293,6 @@ describe('the database', () => {
   });
 });
 
-it('values that do not come back as they were are stored, with one warning for each kind', async (context) => {
-  const { carts } = await start(context);
-  for (const item of [{}, '\\ud83c', 'tea 🍵']) await carts.add('k', item);
-  expect(carts.warnings).toEqual([]);
-  for (const item of [new Set([1]), new Map(), '🍵'.slice(0, 1), '\0']) await carts.add('k', item);
-  expect([carts.warnings, carts.errors]).toEqual([['lost_collection', 'unreadable_text'], []]);
-});
-
 it('an alarm that was refused behind slow edits of its key fires after them', async (context) => {
   const onAlarm = (cart: Cart) => void cart.items.push('alarm');
   const { carts } = await start(context, { onAlarm, waitMs: 1_500, editMs: 1_500 });

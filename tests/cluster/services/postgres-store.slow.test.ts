@@ -195,12 +195,19 @@ describe('rows', () => {
   });
 
   it('take odd keys and texts, or say why not', async (context) => {
-    const { carts } = await start(context, { idleMs: 1 });
+    const { carts, pool } = await start(context, { idleMs: 1 });
     const noise = range(666)
       .map((n) => String.fromCodePoint(0x4e00 + ((n * 7_919) % 20_000)))
       .join('');
     const keys = ['', `'"; DROP TABLE x; --\\`, 'ä😀\n', 'NULL', noise];
-    for (const key of keys) await carts.add(key, '\0\ud800');
+    const insert = `INSERT INTO evenkeel_documents (resource, key, data) VALUES ('carts', $1, $2)`;
+    for (const key of keys) {
+      await expect(carts.add(key, '\0\ud800')).rejects.toMatchObject({ data: { reason: 'bad_value' } });
+      await carts.add(key, 'tea');
+      await carts.delete(key);
+      await pool.query(insert, [key, { items: ['\0\ud800'] }]);
+      await carts.change(key, () => {});
+    }
     await sleep(50);
     for (const key of keys) expect(await carts.read(key)).toEqual({ items: ['\0\ud800'] });
     expect(Object.keys(await carts.stored()).sort()).toEqual(keys.sort());
