@@ -1,67 +1,61 @@
 import type { Clock } from '../../platform/clock.ts';
-import { textOf } from '../../platform/thrown.ts';
 import { unawaited } from '../../platform/unawaited.ts';
-import type { Reports } from './reports.ts';
 import { isRefusal } from './sql-states.ts';
 import { statementsFor } from './statements.ts';
 import type { Pool } from './tables.ts';
 
-/** While the store is in use, it looks at the table this often, ms. */
+/** While the table has a rule, the store looks this often whether that is gone, ms. */
 const LOOK_EVERY_MS = 60_000;
 
 interface GroupCommitOptions {
   readonly clock: Clock;
   readonly schema: string | undefined;
-  readonly reports: Reports;
   /** The program's option `groupCommit`. */
   readonly chosen: boolean | undefined;
 }
 
 /**
- * Decides whether changes and loads share statements. Unless the program has chosen, they do so only in a table that is known
- * to have no trigger, constraint, policy or publication of the program. Such a rule would see only the last document of a group.
+ * Decides whether changes and loads share statements. Unless the program has chosen, they do so only in a table without a rule
+ * of the program, such as a trigger, which would see only the last document of a group. A shared write tests that itself, so
+ * an answer that is out of date only costs time.
  */
 export class GroupCommit {
+  /** Whether a shared write must take effect only in a table without a rule. */
+  readonly isGuarded: boolean;
   readonly #pool: Pool;
   readonly #options: GroupCommitOptions;
   #isTablePlain = false;
   #nextLookAtMs = -Infinity;
 
   constructor(pool: Pool, options: GroupCommitOptions) {
+    this.isGuarded = options.chosen === undefined;
     this.#pool = pool;
     this.#options = options;
   }
 
   /** Answers from the last look at the table, and starts the next one if that is due. */
   isOn(): boolean {
-    if (this.#isLookDue()) unawaited(this.lookIfDue());
+    if (this.#isLookDue()) unawaited(this.look());
     return this.#options.chosen ?? this.#isTablePlain;
   }
 
-  /** Looks for rules in the table. It never rejects. */
   async lookIfDue(): Promise<void> {
-    const { clock, schema, reports } = this.#options;
-    if (!this.#isLookDue()) return;
+    if (this.#isLookDue()) await this.look();
+  }
+
+  /** Looks for rules in the table. It never rejects. */
+  async look(): Promise<void> {
+    const { clock, schema } = this.#options;
     this.#nextLookAtMs = clock.now() + LOOK_EVERY_MS;
     try {
       this.#isTablePlain = (await this.#pool.query(statementsFor(schema).findRules)).rows.length === 0;
     } catch (error) {
-      // The last answer stays. Callers hear of an outage through their own statements, but nothing else would show a refusal.
-      if (!this.#isTablePlain && isRefusal(error))
-        reports.warn(
-          'table_rules',
-          `the store cannot look for triggers and constraints of evenkeel_documents (${textOf(error)}), so each change is written by itself. Set groupCommit to true or false`,
-        );
-      return;
+      // Callers hear of an outage through their own statements. A catalog that is closed to the store may hide a rule.
+      if (isRefusal(error)) this.#isTablePlain = false;
     }
-    if (!this.#isTablePlain)
-      reports.warn(
-        'table_rules',
-        'evenkeel_documents has a trigger, a constraint, a generated column, row-level security or a publication, so each change is written by itself. Set groupCommit to false to keep that, or to true for faster writes of which such rules see only the last',
-      );
   }
 
   #isLookDue(): boolean {
-    return this.#options.chosen === undefined && this.#options.clock.now() >= this.#nextLookAtMs;
+    return this.isGuarded && !this.#isTablePlain && this.#options.clock.now() >= this.#nextLookAtMs;
   }
 }

@@ -35,8 +35,14 @@ export interface LineHost {
   readonly waitMs: number;
   /** Loads the key, and keeps it loaded until `work` has ended. */
   use(key: string, work: (stored: StoredRow) => Promise<void>): Promise<void>;
-  /** Stores the content in place of `base`. */
-  store(key: string, stored: StoredRow, base: Row | null, content: Content | null): Promise<Written>;
+  /** Stores the content in place of `base`. `isGroup` says that several changes have led to it. */
+  store(
+    key: string,
+    stored: StoredRow,
+    base: Row | null,
+    content: Content | null,
+    isGroup: boolean,
+  ): Promise<Written>;
   /** Called when every call of the line has its answer. */
   onIdle(key: string): void;
 }
@@ -274,7 +280,7 @@ export class KeyLine {
       return (await stored.reread().catch(() => base))?.version === base?.version;
     // A write that was refused only for the shard's token is repeated without its edits.
     for (let tries = 0; tries < MOST_TRIES; tries++) {
-      const written = await this.#host.store(this.#key, stored, base, tip);
+      const written = await this.#host.store(this.#key, stored, base, tip, group.length > 1);
       if (written.kind === 'stored') {
         chain.base = written.row;
         return true;

@@ -79,7 +79,7 @@ export interface PostgresStoreOptions<Document>
   readonly waitMs?: number | undefined;
   /** How long an edit may run before it is reported and its `signal` aborts, ms; 30,000 by default. */
   readonly editMs?: number | undefined;
-  /** Whether changes and loads share statements. By default they do, unless the table has a trigger, constraint, policy or publication of yours. */
+  /** Whether changes and loads share statements. By default they do, unless the table has a trigger, constraint, publication or slot of yours. */
   readonly groupCommit?: boolean | undefined;
   /** How long a document is read from memory after the database has last confirmed it, ms; 60,000 by default. */
   readonly trustMs?: number | undefined;

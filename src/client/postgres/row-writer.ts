@@ -43,8 +43,14 @@ export class RowWriter {
   }
 
   /** Stores the content in place of `base`. */
-  async write(key: string, stored: StoredRow, base: Row | null, content: Content | null): Promise<Written> {
-    const write = { key, content, next: randomUUID() };
+  async write(
+    key: string,
+    stored: StoredRow,
+    base: Row | null,
+    content: Content | null,
+    isGroup: boolean,
+  ): Promise<Written> {
+    const write = { key, content, isGroup, next: randomUUID() };
     this.#options.assertOwned(false);
     if (base === null) return this.#send(stored, write, () => this.#create(write), false);
     // A deleted row has no version. Its absence counts as this delete only if the row was there just before, if no other
@@ -82,7 +88,7 @@ export class RowWriter {
       const written = await this.#send(stored, write, statement, ownsAbsence);
       if (written.kind === 'stored' || last.outcome !== 'skipped') return written;
       const present = await stored.current();
-      if (isOwn(present, write, ownsAbsence)) return { kind: 'stored', row: writtenBy(write) };
+      if (isOwn(present, write, ownsAbsence)) return { kind: 'stored', row: foundAs(present, write) };
       if (present?.version !== version) return CONFLICT;
       if (clock.now() >= endMs) throw this.#locked(write.key, `for ${waitMs} ms (waitMs)`);
       await sleep(clock, pauses.next());
@@ -100,20 +106,23 @@ export class RowWriter {
     statement: () => Promise<WriteAnswer | null>,
     ownsAbsence: boolean,
   ): Promise<Written> {
-    const written: Written = { kind: 'stored', row: writtenBy(write) };
-    const isStored = async (): Promise<boolean> => isOwn(await stored.current(), write, ownsAbsence);
+    const findOwn = async (): Promise<Written> => {
+      const present = await stored.current();
+      return isOwn(present, write, ownsAbsence) ? { kind: 'stored', row: foundAs(present, write) } : CONFLICT;
+    };
     try {
       const row = await stored.write(async () => {
         const answer = await statement();
-        return answer === null ? undefined : writtenBy(write, answer.version);
+        return answer === null ? undefined : writtenBy(write, answer);
       });
       if (row !== undefined) return { kind: 'stored', row };
     } catch (error) {
       // The repetition may have met a database that only reads, as after its failover.
-      if (isRefusal(error) && (await isStored())) return written;
+      const written = isRefusal(error) ? await findOwn() : CONFLICT;
+      if (written.kind === 'stored') return written;
       throw error;
     }
-    return (await isStored()) ? written : CONFLICT;
+    return findOwn();
   }
 
   async #create(write: Write): Promise<WriteAnswer | null> {
@@ -137,10 +146,25 @@ export class RowWriter {
   }
 }
 
-function writtenBy({ content, next }: Write, version = next): Row | null {
-  return content && { json: content.json, alarmAtMs: content.alarmAtMs, isOwn: true, version };
+function writtenBy({ content }: Write, { version, json = null, alarm = null }: WriteAnswer): Row | null {
+  if (content === null) return null;
+  return {
+    json: json ?? content.json,
+    alarmAtMs: alarm === null ? null : Number(alarm),
+    isOwn: json === null,
+    version,
+  };
+}
+
+/**
+ * Returns the row of a write whose answer was lost. If somebody has altered the row since, the edits that build on the write
+ * must run again, so the result has a version that matches no row.
+ */
+function foundAs(present: Row | null, { content, next }: Write): Row | null {
+  const isIntact = present?.json === content?.json && present?.alarmAtMs === content?.alarmAtMs;
+  return isIntact ? present : content && { ...content, version: next };
 }
 
 function isOwn(row: Row | null, { next }: Write, ownsAbsence: boolean): boolean {
-  return row === null ? ownsAbsence : row.version === next;
+  return row === null ? ownsAbsence : row.version.startsWith(next);
 }

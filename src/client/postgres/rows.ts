@@ -1,11 +1,12 @@
 import type { Clock } from '../../platform/clock.ts';
 import { sleep } from '../../platform/waits.ts';
 import { parseResource } from '../keys.ts';
+import type { Connections } from './connections.ts';
 import type { GroupCommit } from './group-commit.ts';
+import type { OneTable } from './one-table.ts';
 import { SharedStatements } from './shared-statements.ts';
-import { isCollision, isRefusal } from './sql-states.ts';
+import { GroupRefused, isCollision, isRefusal } from './sql-states.ts';
 import { statementsFor, type Statements } from './statements.ts';
-import type { Pool } from './tables.ts';
 
 /** How often a statement is sent while it collides with other transactions, as it can above `READ COMMITTED`. */
 const MOST_COLLISIONS = 10;
@@ -22,6 +23,7 @@ export interface Content {
 }
 
 export interface Row extends Content {
+  /** It differs after any write, and begins with the `next` of the store's last one. */
   readonly version: string;
 }
 
@@ -53,16 +55,21 @@ export interface Write {
   readonly key: string;
   readonly content: Content | null;
   readonly next: string;
+  /** Whether the content is the outcome of several changes. */
+  readonly isGroup: boolean;
 }
 
-interface Update extends RowText {
-  readonly key: string;
-  readonly next: string;
+interface Update extends Omit<RowText, 'version'>, Omit<Write, 'content'> {
+  /** The version that the row must have. */
+  readonly base: string;
 }
 
-/** The answer to a stored write. Its version is the write's `next`, unless a trigger of the program has set another. */
+/** The answer to a stored write. A trigger of the program may have set any part of the row. */
 export interface WriteAnswer {
   readonly version: string;
+  /** The stored document, if it is not the one that was sent. */
+  readonly json?: string | null;
+  readonly alarm?: string | null;
 }
 
 /** What a write to an existing row has done. `skipped` means that the row is locked, or has another version. */
@@ -72,26 +79,30 @@ interface RowsOptions {
   readonly clock: Clock;
   readonly schema: string | undefined;
   readonly groupCommit: GroupCommit;
+  readonly oneTable: OneTable;
   /** Counts the statements in flight, of all resources, that would wait for a locked row. */
   readonly lockWaits: { count: number };
 }
 
 /** Reads and writes the rows of one resource. */
 export class Rows {
-  readonly #pool: Pool;
+  readonly #connections: Connections;
   readonly #resource: string;
   readonly #options: RowsOptions;
   readonly #sql: Statements;
+  /** The statements for writes that several changes share. */
+  readonly #sharedSql: Statements;
   readonly #selects: SharedStatements<string, Row | null>;
   readonly #updates: SharedStatements<Update, Replaced>;
 
   /** @param resource - its name in any spelling, such as `carts` or `stream:carts`. The table has the shortest. */
-  constructor(pool: Pool, resource: string, options: RowsOptions) {
+  constructor(connections: Connections, resource: string, options: RowsOptions) {
     const { key, name } = parseResource(resource);
-    this.#pool = pool;
+    this.#connections = connections;
     this.#resource = parseResource(name).key === key ? name : key;
     this.#options = options;
     this.#sql = statementsFor(options.schema);
+    this.#sharedSql = statementsFor(options.schema, options.groupCommit.isGuarded);
     this.#selects = new SharedStatements({
       alone: (each) => this.#selectOne(each),
       // After a failure each key tries for itself, so that one broken connection fails no more loads than it must.
@@ -108,9 +119,16 @@ export class Rows {
   }
 
   /** Replaces or deletes a row that has this version. */
-  replace({ key, content, next }: Write, version: string): Promise<Replaced> {
-    if (content === null) return this.#alone('delete', [key, version]);
-    const update = { key, version, next, json: content.json, alarm: timeText(content.alarmAtMs) };
+  replace({ key, content, next, isGroup }: Write, version: string): Promise<Replaced> {
+    if (content === null) return this.#alone('delete', [key, version], isGroup);
+    const update = {
+      key,
+      base: version,
+      next,
+      isGroup,
+      json: content.json,
+      alarm: timeText(content.alarmAtMs),
+    };
     return this.#options.groupCommit.isOn()
       ? this.#updates.run(update, content.json.length)
       : this.#updateOne(update);
@@ -118,29 +136,30 @@ export class Rows {
 
   /** Whether the row has this version, and no transaction has locked it. */
   async isFree(key: string, version: string): Promise<boolean> {
-    return (await this.#query(this.#sql.findFree, [key, version])).length > 0;
+    return (await this.#query('write', this.#sql.findFree, [key, version])).length > 0;
   }
 
   /** Gives a shard a new token, so that no write with an earlier one takes effect any more. */
   async claim(shard: number): Promise<string> {
-    const [row] = await this.#query<{ token: string }>(this.#sql.claim, [shard]);
+    const [row] = await this.#query<{ token: string; reached: string }>('write', this.#sql.claim, [shard]);
+    this.#options.oneTable.note(row!.reached);
     return row!.token;
   }
 
   /** Writes a row that is missing. Returns `null` if it exists, or if the shard has another token by now. */
   create(
-    { key, content, next }: Write,
+    { key, content, next, isGroup }: Write,
     fence: { shard: number; token: string },
   ): Promise<WriteAnswer | null> {
     const values = [key, fence.shard, fence.token];
-    if (content === null) return this.#write(this.#sql.stayMissing, values);
-    return this.#write(this.#sql.insert, [...values, content.json, timeText(content.alarmAtMs), next]);
+    if (content === null) return this.#write('stayMissing', values, isGroup);
+    return this.#write('insert', [...values, content.json, timeText(content.alarmAtMs), next], isGroup);
   }
 
   /** Returns the next alarms that are due by both the database's clock and this worker's, the earliest first. */
   async listDue(after: DueAlarm | undefined, limit: number): Promise<DueAlarm[]> {
     const values = [timeText(after?.atMs ?? -Infinity), after?.key ?? '', limit, this.#nowText()];
-    const rows = await this.#query<{ key: string; alarm: string }>(this.#sql.listDue, values);
+    const rows = await this.#query<{ key: string; alarm: string }>('query', this.#sql.listDue, values);
     return rows.map(({ key, alarm }) => ({ key, atMs: Number(alarm) }));
   }
 
@@ -150,9 +169,9 @@ export class Rows {
    */
   async postpone(key: string, next: string): Promise<PostponedRow | null> {
     type Columns = RowText & { due?: string; tries: string };
-    let [row] = await this.#query<Columns>(this.#sql.postpone, [key, this.#nowText(), next]);
+    let [row] = await this.#query<Columns>('write', this.#sql.postpone, [key, this.#nowText(), next]);
     // The pool may have repeated the statement after a lost answer.
-    if (row === undefined) [row] = await this.#query<Columns>(this.#sql.findTry, [key, next]);
+    if (row === undefined) [row] = await this.#query<Columns>('query', this.#sql.findTry, [key, next]);
     if (row === undefined) return null;
     return {
       ...rowOf(row),
@@ -162,33 +181,35 @@ export class Rows {
   }
 
   async #selectOne(key: string): Promise<Row | null> {
-    const [row] = await this.#query<RowText>(this.#sql.select, [key]);
-    return row === undefined ? null : rowOf(row);
+    type Columns = { reached: string } & (RowText | { json: null });
+    const row = (await this.#query<Columns>('query', this.#sql.select, [key]))[0]!;
+    this.#options.oneTable.note(row.reached);
+    return row.json === null ? null : rowOf(row);
   }
 
-  /**
-   * Returns the rows that it finds, by position. That does not prove the others missing: the statement runs in the async
-   * context of one caller, for whom the pool may have chosen another tenant.
-   */
+  /** Returns the rows that it finds, by position. The others are missing, or too large to share a statement. */
   async #selectMany(keys: readonly string[]): Promise<Row[]> {
     const found: Row[] = [];
-    for (const row of await this.#query<Placed<RowText>>(this.#sql.selectMany, [JSON.stringify(keys)]))
+    type Columns = Placed<RowText & { reached: string }>;
+    for (const row of await this.#query<Columns>('query', this.#sql.selectMany, [JSON.stringify(keys)])) {
+      this.#options.oneTable.note(row.reached);
       found[Number(row.place) - 1] = rowOf(row);
+    }
     return found;
   }
 
-  #updateOne({ key, version, json, alarm, next }: Update): Promise<Replaced> {
-    return this.#alone('update', [key, version, json, alarm, next]);
+  #updateOne({ key, base, json, alarm, next, isGroup }: Update): Promise<Replaced> {
+    return this.#alone('update', [key, base, json, alarm, next], isGroup);
   }
 
   /** Only a few statements may wait for a lock, so that locked rows leave the pool to other keys. The others skip a locked row. */
-  async #alone(name: 'update' | 'delete', values: unknown[]): Promise<Replaced> {
+  async #alone(name: 'update' | 'delete', values: unknown[], isGroup: boolean): Promise<Replaced> {
     const { lockWaits } = this.#options;
     if (lockWaits.count >= MOST_LOCK_WAITS)
-      return (await this.#write(this.#sql[`${name}Unlocked`], values)) ?? 'skipped';
+      return (await this.#write(`${name}Unlocked`, values, isGroup)) ?? 'skipped';
     lockWaits.count++;
     try {
-      return (await this.#write(this.#sql[name], values)) ?? 'outdated';
+      return (await this.#write(name, values, isGroup)) ?? 'outdated';
     } finally {
       lockWaits.count--;
     }
@@ -199,8 +220,9 @@ export class Rows {
     const sent = JSON.stringify(updates.map((update, place) => ({ place, ...update })));
     const stored: WriteAnswer[] = [];
     try {
-      for (const row of await this.#query<Placed<WriteAnswer>>(this.#sql.updateMany, [sent]))
+      for (const row of await this.#query<Placed<WriteAnswer>>('write', this.#sharedSql.updateMany, [sent]))
         stored[Number(row.place)] = row;
+      if (stored.length === 0) await this.#hasMetRule();
     } catch (error) {
       // After any other error the database may be gone, and a statement for each key would only make its callers wait longer.
       if (!isRefusal(error) && !isCollision(error)) throw error;
@@ -208,14 +230,31 @@ export class Rows {
     return stored;
   }
 
-  async #write(sql: string, values: unknown[]): Promise<WriteAnswer | null> {
-    return (await this.#query<WriteAnswer>(sql, values))[0] ?? null;
+  async #write(name: keyof Statements, values: unknown[], isGroup: boolean): Promise<WriteAnswer | null> {
+    const [answer] = await this.#query<WriteAnswer>(
+      'write',
+      (isGroup ? this.#sharedSql : this.#sql)[name],
+      values,
+    );
+    if (answer === undefined && isGroup && (await this.#hasMetRule())) throw new GroupRefused();
+    return answer ?? null;
   }
 
-  async #query<Columns>(sql: string, values: unknown[]): Promise<readonly Columns[]> {
+  /** Whether a rule of the table explains why a shared write has taken no effect. */
+  async #hasMetRule(): Promise<boolean> {
+    const { groupCommit } = this.#options;
+    if (groupCommit.isGuarded && groupCommit.isOn()) await groupCommit.look();
+    return !groupCommit.isOn();
+  }
+
+  async #query<Columns>(
+    kind: 'query' | 'write',
+    sql: string,
+    values: unknown[],
+  ): Promise<readonly Columns[]> {
     for (let tries = 1; ; tries++) {
       try {
-        return (await this.#pool.query(sql, [this.#resource, ...values])).rows as readonly Columns[];
+        return (await this.#connections[kind](sql, [this.#resource, ...values])).rows as readonly Columns[];
       } catch (error) {
         if (!isCollision(error) || tries === MOST_COLLISIONS) throw error;
       }

@@ -10,6 +10,7 @@ import { keyScopeOf } from '../worker/scopes.ts';
 import { Drafts } from './draft.ts';
 import type { GroupCommit } from './group-commit.ts';
 import { KeyLine, type LineHost, type Task } from './key-line.ts';
+import type { OneTable } from './one-table.ts';
 import type { AlarmTry, Edit, PostgresStoreOptions } from './options.ts';
 import type { Reports } from './reports.ts';
 import { RowWriter, type Written } from './row-writer.ts';
@@ -34,6 +35,7 @@ interface Parts<Document> {
   readonly clock: Clock;
   readonly reports: Reports;
   readonly groupCommit: GroupCommit;
+  readonly oneTable: OneTable;
   readonly options: PostgresStoreOptions<Document>;
 }
 
@@ -94,7 +96,7 @@ export class ShardDocuments<Document> {
       resource,
       waitMs,
       use: (key, work) => keys.use(key, work),
-      store: (key, stored, base, content) => this.#store(key, stored, base, content),
+      store: (key, stored, base, content, isGroup) => this.#store(key, stored, base, content, isGroup),
       onIdle: (key) => this.#lines.delete(key),
     };
     if (this.host !== undefined) this.#prepareToLeave(this.host);
@@ -103,6 +105,7 @@ export class ShardDocuments<Document> {
   async read(key: string): Promise<Document | undefined> {
     checkKey('read', key);
     const row = await this.#parts.keys.use(key, (stored) => stored.forReader());
+    this.#parts.oneTable.assert();
     if (this.#isLost()) throw this.#hasLeft();
     if (row === null) return undefined;
     const parse = (): Document => JSON.parse(row.json) as Document;
@@ -147,7 +150,7 @@ export class ShardDocuments<Document> {
       if (row === undefined) return;
       const draft = await this.#drafts.make(key, { json: row.json, alarmAtMs: null }, onAlarm, begin(row));
       // If somebody else has written the row meanwhile, that row says whether an alarm is left.
-      if ((await this.#store(key, stored, row, draft.content)).kind === 'stored') draft.onStored?.();
+      if ((await this.#store(key, stored, row, draft.content, false)).kind === 'stored') draft.onStored?.();
     };
     return this.#inLine(key, { work });
   }
@@ -155,6 +158,7 @@ export class ShardDocuments<Document> {
   /** Runs a task after the key's earlier ones. A hand-over waits for it, also if no request does. */
   async #inLine<T>(key: string, task: Task<T>): Promise<T> {
     const { maxQueued = DEFAULT_MAX_QUEUED } = this.#parts.options;
+    this.#parts.oneTable.assert();
     const line = this.#lines.get(key) ?? new KeyLine(key, this.#lineHost);
     if (line.unanswered > maxQueued) throw queueIsFull(maxQueued);
     if (line.unanswered > 0 && !this.#mayWait) throw this.#hasLeft();
@@ -184,8 +188,14 @@ export class ShardDocuments<Document> {
     });
   }
 
-  async #store(key: string, stored: StoredRow, base: Row | null, content: Content | null): Promise<Written> {
-    const written = await this.#writer.write(key, stored, base, content);
+  async #store(
+    key: string,
+    stored: StoredRow,
+    base: Row | null,
+    content: Content | null,
+    isGroup: boolean,
+  ): Promise<Written> {
+    const written = await this.#writer.write(key, stored, base, content, isGroup);
     if (written.kind === 'conflict') return written;
     // The next owner may have loaded the key before this write, so its callers could miss an acknowledged change.
     if (this.#isLost()) throw tooLate();

@@ -9,14 +9,27 @@ const ABOUT_ROW = /^(22...|23...|P0...)$/;
 const SERVER_FAULT = /^(08|40|53|57|58|XX)/;
 /** A serialization failure or a deadlock. */
 const COLLIDED = /^(40001|40P01)$/;
+const TOO_MANY_CONNECTIONS = '53300';
+
+/** Thrown for a write of several changes that has taken no effect, because the table has a rule that must see each of them. */
+export class GroupRefused extends Error {}
 
 /** Whether the database has rolled the statement back, perhaps because of one document in it. */
 export function isRefusal(thrown: unknown): boolean {
+  if (thrown instanceof GroupRefused) return true;
+  const code = String(fieldOf(driverErrorOf(thrown), 'code'));
+  // A trigger may raise any code.
+  return REFUSED.test(code) || (isFromServer(thrown) && !SERVER_FAULT.test(code));
+}
+
+/** Whether the server has sent the error, and so has ended the statement. Only such an error has a severity. */
+export function isFromServer(thrown: unknown): boolean {
   const error = driverErrorOf(thrown);
-  const code = String(fieldOf(error, 'code'));
-  // A trigger may raise any code. Only an error that the server has sent has a severity.
-  const isFromServer = fieldOf(error, 'severity') !== undefined && /^[\dA-Z]{5}$/.test(code);
-  return REFUSED.test(code) || (isFromServer && !SERVER_FAULT.test(code));
+  return fieldOf(error, 'severity') !== undefined && /^[\dA-Z]{5}$/.test(String(fieldOf(error, 'code')));
+}
+
+export function isOutOfConnections(thrown: unknown): boolean {
+  return fieldOf(driverErrorOf(thrown), 'code') === TOO_MANY_CONNECTIONS;
 }
 
 /** Whether the database has rolled the statement back because of another transaction, so that it may simply be repeated. */

@@ -4,6 +4,7 @@
 // A write takes effect only on the version of the row that it was decided on, and gives the row a new one that the worker
 // has chosen. A missing row has no version. So a write to one needs the shard's token, which each ownership replaces before it first makes such a write.
 // Without that, a late insert could bring back a document that has been deleted since.
+import { reachedSql } from './one-table.ts';
 import { tableNames } from './tables.ts';
 
 const msOf = (time: string): string => `round(extract(epoch FROM ${time}) * 1000)::text`;
@@ -12,7 +13,15 @@ const timeIn = (parameter: string): string => `${parameter}::text::timestamptz`;
 /** A larger document gains nothing from sharing a statement, and would hold the other documents up. */
 export const MOST_SHARED_SIZE = 16 * 1_024;
 
-const ROW = `data::text AS json, version::text, ${msOf('alarm_at')} AS alarm`;
+/**
+ * What the store calls a row's version: the column, and then a hash of the content, since another program may update a row and
+ * leave the column as it is. Unlike `xmin`, the hash also shows what a trigger has written in the store's own transaction.
+ */
+const VERSION = `concat(version, '/', hashtextextended(data::text, 0), '/', ${msOf('alarm_at')})`;
+const ROW = `data::text AS json, ${VERSION} AS version, ${msOf('alarm_at')} AS alarm`;
+/** A trigger may store something else than what was sent. */
+const answerTo = (json: string): string =>
+  `${VERSION} AS version, nullif(data::text, ${json}) AS json, ${msOf('alarm_at')} AS alarm`;
 const KEY = 'resource = $1 AND key = $2';
 
 export type Statements = Readonly<
@@ -36,44 +45,52 @@ export type Statements = Readonly<
   >
 >;
 
-/** Returns the statements for the tables in a schema. The first parameter of each, apart from `findRules`, is the resource. */
-export function statementsFor(schema: string | undefined): Statements {
+/**
+ * Returns the statements for the tables in a schema. The first parameter of each, apart from `findRules`, is the resource.
+ *
+ * @param isGuarded - whether the writes of documents take effect only while `findRules` finds nothing
+ */
+export function statementsFor(schema: string | undefined, isGuarded = false): Statements {
   const { documents, fences } = tableNames(schema);
-  const fence = `FROM ${fences} WHERE resource = $1 AND shard = $3 AND token = $4`;
+  const findRules = rulesSql(documents);
+  const guard = isGuarded ? ` AND NOT EXISTS (${findRules})` : '';
+  const reached = `${reachedSql(documents)} AS reached`;
+  const fence = `FROM ${fences} WHERE resource = $1 AND shard = $3 AND token = $4${guard}`;
   const isUnlocked = (lock: string): string =>
     `EXISTS (SELECT FROM ${documents} WHERE ${KEY} FOR ${lock} SKIP LOCKED)`;
   const update = `UPDATE ${documents} SET data = $4::text::json, alarm_at = ${timeIn('$5')}, version = $6,
       alarm_tries = CASE WHEN alarm_at = ${timeIn('$5')} THEN alarm_tries ELSE 0 END
-      WHERE ${KEY} AND version = $3`;
-  const remove = `DELETE FROM ${documents} WHERE ${KEY} AND version = $3`;
+      WHERE ${KEY} AND ${VERSION} = $3${guard}`;
+  const remove = `DELETE FROM ${documents} WHERE ${KEY} AND ${VERSION} = $3${guard}`;
   return {
-    select: `SELECT ${ROW} FROM ${documents} WHERE ${KEY}`,
+    select: `SELECT ${reached}, found.* FROM (SELECT) AS always
+      LEFT JOIN (SELECT ${ROW} FROM ${documents} WHERE ${KEY}) AS found ON true`,
     // The limit forces one search of the index for each key. With old statistics, a plain join reads the whole resource.
     // The compressed size is known without reading the document, and already rules out most large ones.
-    selectMany: `SELECT wanted.place::text, found.*
+    selectMany: `SELECT wanted.place::text, ${reached}, found.*
       FROM json_array_elements_text($2::text::json) WITH ORDINALITY AS wanted (name, place),
       LATERAL (SELECT ${ROW} FROM ${documents} WHERE resource = $1 AND key = wanted.name
         AND CASE WHEN pg_column_size(data) <= ${MOST_SHARED_SIZE} THEN octet_length(data::text) <= ${MOST_SHARED_SIZE} END LIMIT 1) AS found`,
-    update: `${update} RETURNING version::text`,
-    updateUnlocked: `${update} AND ${isUnlocked('NO KEY UPDATE')} RETURNING version::text`,
+    update: `${update} RETURNING ${answerTo('$4::text')}`,
+    updateUnlocked: `${update} AND ${isUnlocked('NO KEY UPDATE')} RETURNING ${answerTo('$4::text')}`,
     // Locked rows are left out, so one lock holds no other key up, and two such statements cannot deadlock. The result has
     // places and not keys, because two ownerships of a shard may write the same key, and only one of them succeeds.
     updateMany: `UPDATE ${documents} AS stored SET data = sent.json::json, alarm_at = sent.alarm, version = sent.next,
       alarm_tries = CASE WHEN stored.alarm_at = sent.alarm THEN alarm_tries ELSE 0 END
-      FROM json_to_recordset($2::text::json) AS sent (place integer, key text, version uuid, next uuid, json text, alarm timestamptz),
-      LATERAL (SELECT tableoid, ctid FROM ${documents} WHERE resource = $1 AND key = sent.key AND version = sent.version
+      FROM json_to_recordset($2::text::json) AS sent (place integer, key text, base text, next uuid, json text, alarm timestamptz),
+      LATERAL (SELECT tableoid, ctid FROM ${documents} WHERE resource = $1 AND key = sent.key AND ${VERSION} = sent.base
         FOR NO KEY UPDATE SKIP LOCKED) AS unlocked
-      WHERE stored.ctid = unlocked.ctid AND stored.tableoid = unlocked.tableoid
-      RETURNING sent.place::text, stored.version::text`,
-    findFree: `SELECT version::text FROM ${documents} WHERE ${KEY} AND version = $3 FOR UPDATE SKIP LOCKED`,
+      WHERE stored.ctid = unlocked.ctid AND stored.tableoid = unlocked.tableoid${guard}
+      RETURNING sent.place::text, ${answerTo('sent.json')}`,
+    findFree: `SELECT version::text FROM ${documents} WHERE ${KEY} AND ${VERSION} = $3 FOR UPDATE SKIP LOCKED`,
     delete: `${remove} RETURNING version::text`,
     deleteUnlocked: `${remove} AND ${isUnlocked('UPDATE')} RETURNING version::text`,
     claim: `INSERT INTO ${fences} (resource, shard) VALUES ($1, $2)
-      ON CONFLICT (resource, shard) DO UPDATE SET token = DEFAULT RETURNING token::text`,
+      ON CONFLICT (resource, shard) DO UPDATE SET token = DEFAULT RETURNING token::text, ${reached}`,
     // The lock makes the next claim wait until this insert has ended.
     insert: `INSERT INTO ${documents} (resource, key, data, alarm_at, version)
       SELECT $1, $2, $5::text::json, ${timeIn('$6')}, $7::uuid ${fence} FOR SHARE
-      ON CONFLICT DO NOTHING RETURNING version::text`,
+      ON CONFLICT (resource, key) DO NOTHING RETURNING ${answerTo('$5::text')}`,
     stayMissing: `SELECT token::text AS version ${fence} AND NOT EXISTS (SELECT FROM ${documents} WHERE ${KEY})`,
     listDue: `SELECT key, ${msOf('alarm_at')} AS alarm FROM ${documents}
       WHERE resource = $1 AND alarm_at <= least(now(), ${timeIn('$5')}) AND (alarm_at, key) > (${timeIn('$2')}, $3)
@@ -85,16 +102,24 @@ export function statementsFor(schema: string | undefined): Statements {
       WHERE ${KEY} AND alarm_at <= least(now(), ${timeIn('$3')}) AND version <> $4 AND ${isUnlocked('NO KEY UPDATE')}
       RETURNING ${ROW}, ${msOf('due_at')} AS due, alarm_tries::text AS tries`,
     findTry: `SELECT ${ROW}, alarm_tries::text AS tries FROM ${documents} WHERE ${KEY} AND version = $3`,
-    // A foreign key is a trigger too, and a generated column can refuse a document by its type or by `NOT NULL`.
-    // The table may have been replaced by one with partitions, which have rules of their own.
-    findRules: `SELECT relname::text FROM pg_class AS part
-      WHERE oid = ANY (ARRAY(SELECT relid::oid FROM pg_partition_tree('${documents}')) || '${documents}'::regclass::oid)
-        AND (relrowsecurity OR EXISTS (SELECT FROM pg_trigger WHERE tgrelid = part.oid)
-          OR EXISTS (SELECT FROM pg_attribute WHERE attrelid = part.oid AND attgenerated <> '' AND NOT attisdropped)
-          OR EXISTS (SELECT FROM pg_publication_tables WHERE tablename = relname
-            AND schemaname = (SELECT nspname FROM pg_namespace WHERE oid = relnamespace))
-          OR EXISTS (SELECT FROM pg_rewrite WHERE ev_class = part.oid)
-          OR EXISTS (SELECT FROM pg_constraint WHERE conrelid = part.oid AND contype IN ('c', 'x'))
-          OR EXISTS (SELECT FROM pg_index WHERE indrelid = part.oid AND indisunique AND NOT indisprimary))`,
+    findRules,
   };
+}
+
+/**
+ * Finds a row if anything judges or watches the table's writes. Every shared write plans this, so it avoids the catalog's views.
+ *
+ * A foreign key is a trigger too, and a generated column can refuse a document by its type or by `NOT NULL`. The table may have
+ * been replaced by one with partitions, which have rules of their own. A slot of `pgoutput` sees only what is published.
+ */
+function rulesSql(documents: string): string {
+  const oid = `'${documents}'::regclass`;
+  const has = (rows: string): string => `(SELECT true FROM ${rows} LIMIT 1)`;
+  return `SELECT FROM pg_class AS part
+    WHERE oid = ANY (ARRAY(SELECT relid::oid FROM pg_partition_tree(${oid})) || ${oid}::oid)
+      AND (relrowsecurity OR relhasrules OR relchecks > 0 OR ${has('pg_trigger WHERE tgrelid = part.oid')}
+        OR ${has(`pg_attribute WHERE attrelid = part.oid AND attgenerated <> '' AND NOT attisdropped`)}
+        OR ${has('pg_index WHERE indrelid = part.oid AND (indisunique OR indisexclusion) AND NOT indisprimary')}
+        OR ${has('pg_publication, pg_get_publication_tables(pubname::text) WHERE relid = part.oid')}
+        OR ${has(`pg_get_replication_slots() WHERE plugin <> 'pgoutput' AND datoid = (SELECT oid FROM pg_database WHERE datname = current_database())`)})`;
 }

@@ -4,7 +4,9 @@ import { checkOptions } from '../connecting/option-checks.ts';
 import { stateByKey } from '../worker/keys/state-by-key.ts';
 import type { OwnedShard } from '../worker/options.ts';
 import { Alarms } from './alarms.ts';
+import { connectionsOf } from './connections.ts';
 import { GroupCommit } from './group-commit.ts';
+import { OneTable } from './one-table.ts';
 import { STORE_RULES, type Documents, type PostgresStoreOptions } from './options.ts';
 import { reportsFor } from './reports.ts';
 import { RowCache } from './row-cache.ts';
@@ -38,14 +40,17 @@ export function postgresStore<Document = Record<string, unknown>>(
   const { loadMs, idleMs, maxKeys, trustMs = 60_000, maxBytes = 64 * 2 ** 20 } = options;
   const { onAlarm, alarmsAtOnce = 5 } = options;
   const reports = reportsFor(pool, options.onError, options.onWarning);
-  const groupCommit = new GroupCommit(pool, { clock, schema, reports, chosen: options.groupCommit });
+  const connections = connectionsOf(pool, clock);
+  const oneTable = new OneTable();
+  const groupCommit = new GroupCommit(connections, { clock, schema, chosen: options.groupCommit });
   const cache = new RowCache(clock, { trustMs, maxBytes });
   const lockWaits = { count: 0 };
   /** The shards of a resource use the same `Rows`, so that they can share statements. */
   const rowsByResource = new Map<string, Rows>();
   const rowsOf = (resource: string): Rows => {
     const rows =
-      rowsByResource.get(resource) ?? new Rows(pool, resource, { clock, schema, groupCommit, lockWaits });
+      rowsByResource.get(resource) ??
+      new Rows(connections, resource, { clock, schema, groupCommit, oneTable, lockWaits });
     rowsByResource.set(resource, rows);
     return rows;
   };
@@ -65,7 +70,7 @@ export function postgresStore<Document = Record<string, unknown>>(
   const alarmsBy = new WeakMap<object, Alarms<Document>>();
   return {
     async check() {
-      await checkTables(pool, schema, reports);
+      await checkTables(pool, { schema, reports, oneTable, through: connections });
       await groupCommit.lookIfDue();
     },
     onActivate(shard) {
@@ -78,6 +83,7 @@ export function postgresStore<Document = Record<string, unknown>>(
         clock,
         reports,
         groupCommit,
+        oneTable,
         options,
       });
       const { host } = documents;

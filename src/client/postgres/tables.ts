@@ -2,6 +2,7 @@
 import { EvenkeelError } from '../../errors.ts';
 import { fieldOf } from '../../platform/thrown.ts';
 import { checkOptions, type Rules } from '../connecting/option-checks.ts';
+import { OneTable, reachedSql } from './one-table.ts';
 import { reportsFor, type Reports } from './reports.ts';
 
 /** What the store needs of a `Pool` of the package `pg`. */
@@ -62,7 +63,8 @@ COMMENT ON TABLE ${documents} IS 'evenkeel format ${FORMAT}';
  * Makes the store's tables, unless they exist. Every worker may call it at its start.
  *
  * @param options With `schema`, it makes that schema too if it is missing.
- * @throws the driver's error; `newer_format` if a later release has made the tables.
+ * @throws the driver's error; `newer_format` if a later release has made the tables; `invalid_argument` if they are in
+ *   an unexpected schema, or may show each caller other rows.
  */
 export async function createTables(pool: Pool, options: TableOptions = {}): Promise<void> {
   checkPool('createTables', pool);
@@ -81,36 +83,62 @@ export async function createTables(pool: Pool, options: TableOptions = {}): Prom
     ${createSchema}
     IF to_regclass('${documents}') IS NULL OR to_regclass('${fences}') IS NULL THEN ${tablesSql(schema)} END IF;
   END $$`);
-  await checkTables(pool, schema, reportsFor(pool));
+  await checkTables(pool, { schema, reports: reportsFor(pool), oneTable: new OneTable(), through: pool });
 }
 
 interface Inspection {
   readonly comment: string | null;
-  /** The schema that has the tables, and the first schema of the `search_path`. */
-  readonly found: string | null;
+  /** The schema that has the tables, and the first schema of the `search_path` that exists. */
+  readonly found: string;
   readonly first: string | null;
+  readonly path: string;
+  readonly reached: string;
   readonly timeout: string;
 }
 
-/** Throws unless the tables exist, can be written, and have a format that this release knows. It warns of risky settings. */
-export async function checkTables(pool: Pool, schema: string | undefined, reports: Reports): Promise<void> {
-  const { comment, found, first, timeout } = await inspect(pool, schema);
+interface CheckOptions {
+  readonly schema: string | undefined;
+  readonly reports: Reports;
+  readonly oneTable: OneTable;
+  /** What sends the statement to the pool. */
+  readonly through: Pool;
+}
+
+/** Throws unless the tables exist where they are expected, show all their rows, can be written, and have a format that this release knows. It warns of risky settings. */
+export async function checkTables(
+  pool: Pool,
+  { schema, reports, oneTable, through }: CheckOptions,
+): Promise<void> {
+  const { comment, found, first, path, reached, timeout } = await inspect(through, schema);
   const format = Number(/^evenkeel format (\d+)/.exec(comment ?? '')?.[1] ?? FORMAT);
   if (format > FORMAT) {
     const message = `the table evenkeel_documents has format ${format}, and this release knows only ${FORMAT}: upgrade evenkeel`;
     throw new EvenkeelError('newer_format', message);
   }
-  if (schema === undefined && found !== null && first !== null && found !== first)
-    reports.warn(
-      'other_schema',
-      `the store uses the tables in the schema ${found}, although the search_path begins with ${first}. If they belong to another environment, stop this worker. Name the right schema in the option schema`,
-      { schema: found },
-    );
+  const expected = schema ?? expectedSchema(path, first, found);
+  if (found !== expected) {
+    const message = `the store's tables are in the schema ${found}, although the search_path begins with ${expected}, so they may belong to another environment. Name the right schema in the option schema`;
+    throw new EvenkeelError('invalid_argument', message, { reason: 'other_schema', schema: found });
+  }
+  oneTable.note(reached);
   if (timeout === '0' && Boolean(fieldOf(fieldOf(pool, 'options'), 'query_timeout')))
     reports.warn(
       'no_statement_timeout',
-      'the pool has a query_timeout, but PostgreSQL has no statement_timeout. A statement that waits for a lock then keeps its connection after the pool has replaced it: set a statement_timeout below the query_timeout',
+      'the pool has a query_timeout, but PostgreSQL has no statement_timeout. A statement that waits for a lock then goes on after the pool has given it up, and such statements can hold up all writes: set a statement_timeout below the query_timeout',
     );
+}
+
+/** PostgreSQL passes over a schema of the path that is missing or closed to the user, so `first` alone proves too little. */
+function expectedSchema(path: string, first: string | null, found: string): string {
+  if (first !== null && first !== found) return first;
+  const names = (path.match(/"(?:[^"]|"")*"|[^\s,]+/g) ?? []).map((name) =>
+    name.startsWith('"')
+      ? name.slice(1, -1).replaceAll('""', '"')
+      : name.replace(/[A-Z]/g, (letter) => letter.toLowerCase()),
+  );
+  // A schema with the user's name comes first by default, and seldom exists.
+  const named = names.find((name) => name !== '$user') ?? found;
+  return names[0] === '$user' && !names.includes(found) ? found : named;
 }
 
 /** The updates change nothing. They fail like real ones on a standby, or if the user may not write. */
@@ -119,7 +147,7 @@ async function inspect(pool: Pool, schema: string | undefined): Promise<Inspecti
   const sql = `WITH fences AS (UPDATE ${fences} SET token = token WHERE false),
     documents AS (UPDATE ${documents} SET version = version WHERE false)
     SELECT obj_description('${documents}'::regclass, 'pg_class') AS comment, current_schema()::text AS first,
-      current_setting('statement_timeout') AS timeout,
+      current_setting('statement_timeout') AS timeout, current_setting('search_path') AS path, ${reachedSql(documents)} AS reached,
       (SELECT nspname::text FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace
         WHERE pg_class.oid = '${documents}'::regclass) AS found`;
   try {

@@ -174,27 +174,6 @@ describe('different keys', () => {
     expect(await Promise.all(KEYS.map(carts.read))).toEqual(KEYS.map(() => undefined));
   });
 
-  it('are read and written in the async context of their own caller, if the pool depends on it', async (context) => {
-    const tenant = new AsyncLocalStorage<number>();
-    const pools = [(await database(context)).pool, (await database(context)).pool];
-    for (const [n, pool] of pools.entries()) {
-      await createTables(pool);
-      await pool.query(
-        `INSERT INTO evenkeel_documents (resource, key, data) VALUES ('carts', 'k${n}', '{"items":["old"]}')`,
-      );
-    }
-    const carts = await startCarts({
-      query: (sql, values) => pools[tenant.getStore() ?? 0].query(sql, values),
-    });
-    const asEach = (call) => Promise.all([0, 1].map((n) => tenant.run(n, () => call(`k${n}`))));
-    expect(await asEach(carts.read)).toEqual([{ items: ['old'] }, { items: ['old'] }]);
-    let runs = 0;
-    expect(await asEach((key) => carts.change(key, (cart) => (runs++, cart.items.push('new'))))).toEqual([
-      2, 2,
-    ]);
-    expect(runs).toBe(2);
-  });
-
   it('do not fail together if the pool wraps the error of a refused document', async (context) => {
     const { carts, pool } = await start(context, { groupCommit: true });
     await Promise.all(addToAll(carts, 0));
@@ -266,9 +245,9 @@ describe('a table with a rule of the program', () => {
     'CREATE PUBLICATION capture FOR ALL TABLES',
     'CREATE TRIGGER t BEFORE UPDATE ON evenkeel_documents FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger()',
     'CREATE TABLE notes (resource text, key text, FOREIGN KEY (resource, key) REFERENCES evenkeel_documents)',
-  ])('gets no group commit, with a warning: %s', async (sql, context) => {
+  ])('gets no group commit: %s', async (sql, context) => {
     const carts = await startWith(context, sql);
-    expect([await countStatements(carts), carts.warnings]).toEqual([10, ['table_rules']]);
+    expect([await countStatements(carts), carts.warnings]).toEqual([10, []]);
   });
 
   it.for([undefined, true])(
@@ -296,13 +275,13 @@ describe('a table with a rule of the program', () => {
     },
   );
 
-  it('is assumed, with a warning, if the database refuses the search for one', async (context) => {
+  it('is assumed if the database refuses the search for one', async (context) => {
     const { pool } = await database(context);
     await createTables(pool);
     const carts = await startCarts({
       query: (sql, values) => pool.query(sql.replace('pg_trigger', 'no_such_catalog'), values),
     });
-    expect([await countStatements(carts), carts.warnings]).toEqual([10, ['table_rules']]);
+    expect([await countStatements(carts), carts.warnings]).toEqual([10, []]);
   });
 
   it('is not looked for again by every check', async (context) => {
@@ -317,13 +296,17 @@ describe('a table with a rule of the program', () => {
     expect(looks).toBe(1);
   });
 
-  it('is noticed a minute after it was added', async (context) => {
+  it('is noticed at once, and its removal a minute later', async (context) => {
     let skippedMs = 0;
     const clock = { ...createSystemClock(), now: () => performance.now() + skippedMs };
     const { carts, pool } = await start(context, { clock });
     await pool.query(CHECK);
+    const calls = [0, 100, 2].map((n) => carts.change('k', (cart) => (cart.items = range(n)).length));
+    expect(await outcomesOf(calls)).toEqual([0, expect.stringContaining('check constraint'), 2]);
+    expect(await countStatements(carts)).toBe(10);
+    await pool.query('ALTER TABLE evenkeel_documents DROP CONSTRAINT evenkeel_documents_data_check');
     skippedMs = 60_000;
-    await until('the rule to be noticed', async () => (await countStatements(carts)) === 10);
+    await until('the removal to be noticed', async () => (await countStatements(carts)) < 10);
   });
 });
 

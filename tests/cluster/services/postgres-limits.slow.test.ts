@@ -234,12 +234,10 @@ describe('the database', () => {
   });
 
   it.for([
-    { settings: { options: '-c search_path=staging,public' }, reasons: ['other_schema'] },
     { settings: { query_timeout: 10_000 }, reasons: ['no_statement_timeout'] },
     { settings: { query_timeout: 10_000, statement_timeout: 8_000 }, reasons: [] },
   ])('is used under %j, with one warning of a risk', async ({ settings, reasons }, context) => {
     const { pool } = await database(context);
-    await pool.query('CREATE SCHEMA staging');
     await createTables(pool);
     const told: unknown[] = [];
     const { check } = postgresStore(poolWith(pool, settings), {

@@ -2,6 +2,7 @@ import { statementsFor } from '../../../src/client/postgres/statements.ts';
 
 const NAMES = new Map(Object.entries(statementsFor(undefined)).map(([name, sql]) => [sql, name]));
 const isWrite = (name) => !/^(select|find|list|stay)/.test(name);
+const reached = 'table test.public.evenkeel_documents';
 const refusal = (code) => Object.assign(new Error(`refused with ${code}`), { code, severity: 'ERROR' });
 
 /**
@@ -32,6 +33,7 @@ export class UnkindDatabase {
   }
 
   async query(sql, [, ...values] = []) {
+    if (sql.includes('pg_stat_activity')) return { rows: [{ running: '0' }] };
     const name = NAMES.get(sql);
     const happens = (fault) => isWrite(name) && this.#random.chance(this.faults[fault] ?? 0);
     const run = () => this.#run(name, values);
@@ -65,17 +67,17 @@ export class UnkindDatabase {
       case 'findRules':
         return [];
       case 'select':
-        return row ? [row] : [];
+        return [{ json: null, ...row, reached }];
       case 'selectMany':
         return JSON.parse(key).flatMap((each, at) =>
-          this.rows.has(each) ? { ...this.rows.get(each), place: at + 1 } : [],
+          this.rows.has(each) ? { ...this.rows.get(each), place: at + 1, reached } : [],
         );
       case 'update':
       case 'updateUnlocked':
         return isCurrent ? this.#set(key, { json: rest[1], alarm: null, version: rest[3] }) : [];
       case 'updateMany':
-        return JSON.parse(key).flatMap(({ key: each, version, next, json, place }) =>
-          this.rows.get(each)?.version === version && !this.locked.has(each)
+        return JSON.parse(key).flatMap(({ key: each, base, next, json, place }) =>
+          this.rows.get(each)?.version === base && !this.locked.has(each)
             ? this.#set(each, { json, alarm: null, version: next }).map((answer) => ({ place, ...answer }))
             : [],
         );
@@ -85,7 +87,7 @@ export class UnkindDatabase {
       case 'deleteUnlocked':
         return isCurrent ? this.#set(key, undefined) : [];
       case 'claim':
-        return [{ token: this.#tokens.set(key, `token-${++this.#serial}`).get(key) }];
+        return [{ token: this.#tokens.set(key, `token-${++this.#serial}`).get(key), reached }];
       case 'insert':
         return isFenced ? this.#set(key, { json: rest[2], alarm: null, version: rest[4] }) : [];
       case 'stayMissing':

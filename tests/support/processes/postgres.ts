@@ -31,20 +31,23 @@ function account(): { uid: number; gid: number } | undefined {
   return process.getuid?.() === 0 ? { uid: id('-u'), gid: id('-g') } : undefined;
 }
 
-/** A Postgres server with default settings, on a free port and in a temporary directory. */
+/** A Postgres server with default settings and the given ones, on a free port and in a temporary directory. */
 export class Postgres {
   readonly port: number;
   readonly #directory = mkdtempSync(join(tmpdir(), 'postgres-'));
   readonly #options = { ...account(), cwd: this.#directory, stdio: 'ignore' } as const;
   #server: ChildProcess | undefined;
 
-  private constructor(port: number) {
+  readonly #settings: readonly string[];
+
+  private constructor(port: number, settings: readonly string[]) {
+    this.#settings = settings;
     this.port = port;
   }
 
-  static async create(): Promise<Postgres> {
+  static async create(settings: readonly string[] = []): Promise<Postgres> {
     const [port = 0] = await freePorts(1);
-    const postgres = new Postgres(port);
+    const postgres = new Postgres(port, settings);
     const { uid, gid, cwd } = postgres.#options;
     if (uid !== undefined && gid !== undefined) chownSync(cwd, uid, gid);
     execFileSync(
@@ -60,7 +63,7 @@ export class Postgres {
     const address = ['-h', '127.0.0.1', '-p', String(this.port)];
     this.#server = spawn(
       postgresProgram('postgres'),
-      ['-D', this.#directory, '-k', '', ...address],
+      ['-D', this.#directory, '-k', '', ...address, ...this.#settings.flatMap((each) => ['-c', each])],
       this.#options,
     );
     await untilReady(this.port, this.#options);

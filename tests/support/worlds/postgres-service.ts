@@ -17,13 +17,13 @@ export type Cart = { items: unknown[] };
 export type Send = () => ReturnType<Pool['query']>;
 
 /** Returns a function that gives each test of a file an empty database on the same server. */
-export function usePostgres() {
+export function usePostgres(settings: readonly string[] = []) {
   let server: Promise<Postgres> | undefined;
   let databases = 0;
   afterAll(async () => (await server)?.remove());
   return async (context: TestContext) => {
     if (postgresPrograms() === undefined) lacksProgram(context, 'PostgreSQL is not installed');
-    const postgres = await (server ??= Postgres.create());
+    const postgres = await (server ??= Postgres.create(settings));
     const [to, database] = [
       { host: '127.0.0.1', port: postgres.port, user: 'postgres' },
       `test${++databases}`,
@@ -64,7 +64,8 @@ export async function startCarts(
     /** Gets each statement about a key, with a function that sends it. */
     intercept: (_sql: string, send: Send, _key: unknown) => send(),
     async join(id: string) {
-      const own: Pool = {
+      const own = {
+        options: pool.options,
         query: (sql, values) =>
           typeof values?.[1] === 'string' && !sql.includes('ORDER BY')
             ? service.intercept(sql, () => pool.query(sql, values), values[1])
@@ -75,7 +76,7 @@ export async function startCarts(
       const worker = await cluster.join({
         ...{ id, resources: { carts: { shards: 4 }, profiles: { shards: 4 } }, onError: () => {} },
         ...workerOptions,
-        ...postgresStore<Cart>(own, { empty: () => ({ items: [] }), onError, onWarning, ...options }),
+        ...postgresStore<Cart>(own as Pool, { empty: () => ({ items: [] }), onError, onWarning, ...options }),
       });
       workers.push(worker);
       await cluster.settled();

@@ -47,7 +47,7 @@ describe('a change', () => {
     [circle, '.self'],
   ])('is rejected with the path of a value that would be altered: %o', async ([value, rest]) => {
     expect(await change('{}', (cart) => void (cart.items = [value]))).toMatchObject({
-      error: refusal(`$.items[0]${rest}`),
+      error: refusal(`$.items[0]${rest as string}`),
       json: '{}',
     });
   });

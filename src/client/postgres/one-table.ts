@@ -1,0 +1,41 @@
+import { EvenkeelError } from '../../errors.ts';
+
+/**
+ * Returns the SQL for a text that says which table a statement has reached, such as `table shop.public.evenkeel_documents`.
+ * It has names and no ids, so that it outlasts a restore.
+ */
+export function reachedSql(documents: string): string {
+  const oid = `'${documents}'::regclass`;
+  return `(SELECT concat(CASE WHEN row_security_active(${oid}) THEN 'row-level security of the ' END,
+    type, ' ', current_database(), '.', identity) FROM pg_identify_object('pg_class'::regclass, ${oid}, 0))`;
+}
+
+/**
+ * Makes sure that a key means one row for all callers, since they share the worker's memory. Once two statements have reached
+ * different rows, nothing in memory can be attributed to a caller, so the store refuses for good.
+ */
+export class OneTable {
+  #first: string | null = null;
+  #other: string | null = null;
+
+  /** Takes the result of `reachedSql`, and throws unless the store may go on. */
+  note(reached: string): void {
+    if (this.#first === null && !reached.startsWith('table '))
+      throw refusal(`the ${reached} may show each caller other rows`);
+    this.#first ??= reached;
+    if (reached !== this.#first) this.#other ??= reached;
+    this.assert();
+  }
+
+  assert(): void {
+    if (this.#other !== null)
+      throw refusal(
+        `the pool has led to the ${this.#first} and then to the ${this.#other}, so this worker must be restarted`,
+      );
+  }
+}
+
+function refusal(why: string): EvenkeelError {
+  const message = `${why}. A key must mean one row for all callers: put the tenant into the key, and give the store a pool that always reaches the whole table`;
+  return new EvenkeelError('invalid_argument', message, { reason: 'rows_differ' });
+}
