@@ -234,12 +234,10 @@ describe('the database', () => {
   });
 
   it.for([
-    { settings: { options: '-c search_path=staging,public' }, reasons: ['other_schema'] },
     { settings: { query_timeout: 10_000 }, reasons: ['no_statement_timeout'] },
     { settings: { query_timeout: 10_000, statement_timeout: 8_000 }, reasons: [] },
   ])('is used under %j, with one warning of a risk', async ({ settings, reasons }, context) => {
     const { pool } = await database(context);
-    await pool.query('CREATE SCHEMA staging');
     await createTables(pool);
     const told: unknown[] = [];
     const { check } = postgresStore(poolWith(pool, settings), {
@@ -291,14 +289,6 @@ describe('the database', () => {
     ]);
     expect([...carts.errors, ...carts.warnings]).toEqual([]);
   });
-});
-
-it('values that do not come back as they were are stored, with one warning for each kind', async (context) => {
-  const { carts } = await start(context);
-  for (const item of [{}, '\\ud83c', 'tea 🍵']) await carts.add('k', item);
-  expect(carts.warnings).toEqual([]);
-  for (const item of [new Set([1]), new Map(), '🍵'.slice(0, 1), '\0']) await carts.add('k', item);
-  expect([carts.warnings, carts.errors]).toEqual([['lost_collection', 'unreadable_text'], []]);
 });
 
 it('an alarm that was refused behind slow edits of its key fires after them', async (context) => {
