@@ -25,7 +25,7 @@ interface ForwarderOptions extends Connecting {
   /** The keys of the worker's resources. */
   readonly resources: readonly string[];
   readonly onError: (error: EvenkeelError) => void;
-  /** Called when an owner has not accepted a forwarded request. */
+  /** Called when an owner could not be reached at its address. */
   readonly onHopFailed: (owner: string) => void;
 }
 
@@ -111,7 +111,8 @@ export class Forwarder {
         await hop.run();
         return true;
       } catch (error) {
-        if (!mayHaveBegun(error)) this.#onHopFailed(target.leader);
+        // A refusal shows that the address works, and a caller that leaves shows nothing.
+        if (!hop.isAnswered && !hasLeft(caller) && !mayHaveBegun(error)) this.#onHopFailed(target.leader);
         caller.mayHaveBegun ||= mayHaveBegun(error);
         if (caller.body.isWhole) throw error;
         throw new EvenkeelError('limit_exceeded', 'the body is too long to be sent again');

@@ -81,6 +81,11 @@ export class Hop {
     });
   }
 
+  /** Whether the owner has begun an answer, which may be a refusal. */
+  get isAnswered(): boolean {
+    return this.#isAnswered;
+  }
+
   /**
    * Resolves once the owner's answer has been relayed, in whole or in part, or the tunnel has closed.
    *
