@@ -137,8 +137,10 @@ function expectedSchema(path: string, first: string | null, found: string): stri
       : name.replace(/[A-Z]/g, (letter) => letter.toLowerCase()),
   );
   // A schema with the user's name comes first by default, and seldom exists.
-  const named = names.find((name) => name !== '$user') ?? found;
-  return names[0] === '$user' && !names.includes(found) ? found : named;
+  // Supabase spells it with a backslash.
+  const isOfUser = (name: string): boolean => /^\\?\$user$/.test(name);
+  const named = names.find((name) => !isOfUser(name)) ?? found;
+  return isOfUser(names[0] ?? '') && !names.includes(found) ? found : named;
 }
 
 /** The updates change nothing. They fail like real ones on a standby, or if the user may not write. */

@@ -110,6 +110,14 @@ describe('a key that may mean different rows', () => {
     await expect(postgresStore(staging).check()).rejects.toMatchObject({ data: { reason: 'other_schema' } });
     await postgresStore(staging, { schema: 'public' }).check();
   });
+
+  it("is accepted with Supabase's search_path, which spells the user's schema with a backslash", async (context) => {
+    const { pool } = await database(context);
+    await createTables(pool);
+    const own = poolWith(pool, { options: String.raw`-c search_path="\\$user",public,extensions` });
+    expect((await own.query('SHOW search_path')).rows[0].search_path).toContain(String.raw`\$user`);
+    await expect(postgresStore(own).check()).resolves.not.toThrow();
+  });
 });
 
 describe('a watcher that is added while the store runs', () => {
