@@ -15,10 +15,12 @@ export class Pulses {
     this.#running = shards.map(async (shard) => {
       const own = { ackedAtMs: performance.now(), gapMs: 0 };
       this.#shards.set(shard, own);
-      for (; this.#isOn; await sleep(EVERY_MS)) {
-        if (!(await Promise.race([append(shard), sleep(PATIENCE_MS, false)]))) continue;
-        own.gapMs = Math.max(own.gapMs, performance.now() - own.ackedAtMs);
-        own.ackedAtMs = performance.now();
+      while (this.#isOn) {
+        if (await Promise.race([append(shard), sleep(PATIENCE_MS, false)])) {
+          own.gapMs = Math.max(own.gapMs, performance.now() - own.ackedAtMs);
+          own.ackedAtMs = performance.now();
+        }
+        await sleep(EVERY_MS);
       }
     });
   }
