@@ -1,3 +1,4 @@
+import { randomInt } from 'node:crypto';
 import { createServer } from 'node:net';
 import { EvenkeelError } from '../../errors.ts';
 
@@ -5,6 +6,11 @@ const LOOPBACK = '127.0.0.1';
 /** The distance from a node's client port to its peer port. */
 const PEER_OFFSET = 100;
 const MAX_PORT = 65_535;
+/**
+ * Free ports are taken below those that systems give to outgoing connections. Otherwise the first node that dials its peers could
+ * take the port of one that has yet to listen.
+ */
+const FREE_PORTS = { from: 20_000, below: 32_768, tries: 100 };
 
 export interface NodePorts {
   readonly client: number;
@@ -46,42 +52,33 @@ export async function choosePorts(
 /** Rejects with `address_in_use`, naming the ports, if some are in use. */
 export async function checkFree(ports: readonly NodePorts[], advice: string): Promise<void> {
   const taken: number[] = [];
-  for (const port of ports.flatMap(({ client, peer }) => [client, peer])) {
-    const reserved = await reserve(port);
-    if (reserved === null) taken.push(port);
-    else await reserved.release();
-  }
+  for (const port of ports.flatMap(({ client, peer }) => [client, peer]))
+    if (!(await isFree(port))) taken.push(port);
   if (taken.length > 0) {
     throw new EvenkeelError('address_in_use', `port ${taken.join(', ')} is in use; ${advice}`);
   }
 }
 
-/** Returns distinct free ports. All stay reserved until the last is chosen, so that no two are the same. */
 async function freePorts(count: number): Promise<NodePorts[]> {
-  const reserved = await Promise.all(Array.from({ length: 2 * count }, () => reserve(0)));
-  const ports = reserved.map((each) => each?.port ?? 0);
-  for (const each of reserved) await each?.release();
-  return Array.from({ length: count }, (_, i) => ({
-    client: ports[2 * i] ?? 0,
-    peer: ports[2 * i + 1] ?? 0,
-  }));
+  const taken = new Set<number>();
+  const take = async (): Promise<number> => {
+    for (let tries = 0; tries < FREE_PORTS.tries; tries++) {
+      const port = randomInt(FREE_PORTS.from, FREE_PORTS.below);
+      if (taken.has(port) || !(await isFree(port))) continue;
+      taken.add(port);
+      return port;
+    }
+    throw new EvenkeelError('address_in_use', `found no free port on ${LOOPBACK}; choose one with --port`);
+  };
+  const ports: NodePorts[] = [];
+  while (ports.length < count) ports.push({ client: await take(), peer: await take() });
+  return ports;
 }
 
-interface Reserved {
-  readonly port: number;
-  release(): Promise<void>;
-}
-
-function reserve(port: number): Promise<Reserved | null> {
+function isFree(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer();
-    server.once('error', () => resolve(null));
-    server.listen(port, LOOPBACK, () => {
-      const address = server.address();
-      resolve({
-        port: typeof address === 'object' && address !== null ? address.port : port,
-        release: () => new Promise((released) => void server.close(() => released())),
-      });
-    });
+    server.once('error', () => resolve(false));
+    server.listen(port, LOOPBACK, () => server.close(() => resolve(true)));
   });
 }

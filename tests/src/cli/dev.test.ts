@@ -59,11 +59,11 @@ describe('choosePorts', () => {
       });
     });
 
-  it('chooses distinct free ports for 0', async () => {
+  it('chooses distinct free ports for 0, which no outgoing connection can take', async () => {
     const ports = await choosePorts(3, 0, 7401);
     const all = ports.flatMap(({ client, peer }) => [client, peer]);
     expect(new Set(all).size).toBe(6);
-    expect(all.every((port) => port > 0)).toBe(true);
+    expect(all.every((port) => port > 0 && port < 32_768)).toBe(true);
   });
 
   it('refuses a given port that is in use, and replaces a usual one', async () => {
