@@ -1,11 +1,12 @@
 import type { Clock } from '../../src/platform/clock.ts';
 
-type Kind = 'load' | 'unload' | 'use';
+type Kind = 'load' | 'save' | 'unload' | 'use';
 
 /** For each kind of call, the calls of the same key beside which it must not begin. */
 const COLLIDES: Readonly<Record<Kind, readonly Kind[]>> = {
-  load: ['load', 'unload'],
-  unload: ['unload', 'use'],
+  load: ['load', 'save', 'unload'],
+  save: ['save', 'unload'],
+  unload: ['save', 'unload', 'use'],
   use: ['unload'],
 };
 

@@ -1,10 +1,10 @@
 import type { Clock } from '../../platform/clock.ts';
 
 /**
- * Fractions of the lease. When `inOrder` is left, a worker begins to end its shards in order. When `atOnce`
- * is left, it aborts all their signals.
+ * Fractions of the lease. When `inDanger` is left, a worker saves what it has only in memory. When `inOrder` is left, it begins
+ * to end its shards in order. When `atOnce` is left, it aborts all their signals.
  */
-export const LEASE_RESERVE = { inOrder: 1 / 8, atOnce: 1 / 64 };
+export const LEASE_RESERVE = { inDanger: 3 / 8, inOrder: 1 / 8, atOnce: 1 / 64 };
 
 /** One moment, read from both of the machine's clocks. */
 export interface Moment {

@@ -1,7 +1,7 @@
 import { EvenkeelError } from '../../errors.ts';
 import { counted } from '../../platform/text/counted.ts';
 import { describeThrown } from '../../platform/thrown.ts';
-import type { PendingSaves } from './keys/key-scope.ts';
+import type { PendingSaves, UnsavedKey } from './keys/key-scope.ts';
 import { errorLineOf } from '../session/unserved-report.ts';
 import { keyText } from './keys/key-text.ts';
 import { RequestCounts } from './request-counts.ts';
@@ -107,7 +107,7 @@ export class WorkerMonitor<Name extends string> {
   #state: WorkerState = 'joining';
   #hasReportedLoss = false;
   /** The shards that have just been lost with unsaved keys. They are reported together. */
-  #lost: { readonly shards: UnsavedKeys<Name>[]; worst: PendingSaves | null } | null = null;
+  #lost: { readonly shards: UnsavedKeys<Name>[]; worst: UnsavedKey | null } | null = null;
   #lastFailedSave: EvenkeelError | null = null;
   #reportsStuckSaves = true;
 
@@ -225,7 +225,7 @@ export class WorkerMonitor<Name extends string> {
   savesStuck({ resource, shard }: ShardAt<Name>, { keys, key, failure }: PendingSaves): void {
     const error = failure === null ? 'no call has returned' : errorLineOf(failure.cause);
     const message =
-      `unload keeps failing for ${counted(keys, 'key')} of ${resource}/${shard}, and perhaps of other shards, ` +
+      `saves keep failing for ${counted(keys, 'key')} of ${resource}/${shard}, and perhaps of other shards, ` +
       `so the worker keeps them and goes on trying: ${error} (the key is ${keyText(key)})`;
     this.#counts.hand_over_timeouts_total++;
     if (this.#reportsStuckSaves)
@@ -236,11 +236,12 @@ export class WorkerMonitor<Name extends string> {
   }
 
   /** Records that a shard was lost with these keys unsaved. */
-  keysLost({ resource, shard }: ShardAt<Name>, names: readonly string[], saves: PendingSaves | null): void {
+  keysLost({ resource, shard }: Omit<ShardAt<Name>, 'epoch'>, keys: readonly UnsavedKey[]): void {
+    const names = keys.map(({ name }) => name);
     if (this.#lost === null) queueMicrotask(() => this.#reportLostKeys());
     this.#lost ??= { shards: [], worst: null };
     this.#lost.shards.push({ resource, shard, keys: names.length, names });
-    if (saves?.failure) this.#lost.worst ??= saves;
+    this.#lost.worst ??= keys.find(({ failure }) => failure !== null) ?? null;
   }
 
   keyDiscarded({ resource, shard }: ShardAt<Name>, key: string): void {
@@ -276,8 +277,8 @@ export class WorkerMonitor<Name extends string> {
     const list = shards.map(({ resource, shard, keys }) => `${keys} of ${resource}/${shard}`).join(', ');
     const message =
       `the worker has given its shards up before it could save ${counted(total, 'key')}, so state may be lost: ${list}` +
-      (worst?.failure ? `; unload has failed: ${errorLineOf(worst.failure.cause)}` : '') +
-      ` (${total === 1 ? 'the key is' : 'one of them is'} ${keyText(worst?.key ?? shards[0]!.names[0]!)})`;
+      (worst?.failure ? `; the save has failed: ${errorLineOf(worst.failure.cause)}` : '') +
+      ` (${total === 1 ? 'the key is' : 'one of them is'} ${keyText(worst?.name ?? shards[0]!.names[0]!)})`;
     const { resource, shard } = shards[0]!;
     const data = { resource, shard, reason: 'not_saved', unsaved: shards };
     this.report((this.#lastFailedSave = new EvenkeelError('deadline_exceeded', message, data)));

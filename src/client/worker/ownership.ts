@@ -7,7 +7,7 @@ import { afterBeginning } from '../begun.ts';
 import { shardOf } from '../keys.ts';
 import { KeyQueues } from './key-queues.ts';
 import type { KeyLoadTracker } from './keys/key-loads.ts';
-import { KeyScope, type PendingSaves, type ShardValues } from './keys/key-scope.ts';
+import { KeyScope, type HeldKeys, type PendingSaves, type ShardValues } from './keys/key-scope.ts';
 import { LazySignal } from './lazy-signal.ts';
 import type { WorkerMonitor } from './monitor.ts';
 import type { ActiveShard, NewShard, OwnedShard, ServedShard, ShardHandlers } from './options.ts';
@@ -49,6 +49,8 @@ interface OwnershipEvents {
    * saving.
    */
   readonly onSavesLinger: () => void;
+  /** Called if the ownership is interrupted with unsaved values of `stateByKey`. They are paused, and no longer its own. */
+  readonly onUnsaved: (keys: KeyScope) => void;
   /** Called once the phase is `ended`. */
   readonly onEnded: () => void;
 }
@@ -62,7 +64,7 @@ interface OwnershipEvents {
  *   finish.
  * - `saving`: `onDeactivate` runs. It has `saveMs`, and what draining has left over. The saves of
  *   `stateByKey` have no such limit: they end when they succeed, when the next ownership takes their values,
- *   or when the shard is lost.
+ *   or when the ownership is interrupted.
  * - `ended`: only now may the shard get its next owner.
  *
  * Invariants: the phase only advances; a request begins only in `active`, with the right to serve; the signal
@@ -144,13 +146,9 @@ export class Ownership<Name extends string, State> implements RequestScope {
     return this.#keyScope?.pendingSaves ?? null;
   }
 
-  get hasUnsaved(): boolean {
-    return this.#keyScope?.held.some(({ unsaved }) => unsaved.length > 0) ?? false;
-  }
-
-  /** How many values of `stateByKey` are unsaved, and neither fail nor stall. */
-  get savableKeys(): number {
-    return this.#keyScope?.held.reduce((sum, { savableKeys }) => sum + savableKeys, 0) ?? 0;
+  /** The keys of `stateByKey` that this ownership has. */
+  get heldKeys(): HeldKeys[] {
+    return this.#keyScope?.held ?? [];
   }
 
   get keyScope(): KeyScope {
@@ -165,6 +163,7 @@ export class Ownership<Name extends string, State> implements RequestScope {
       store: this.#host.monitor.store,
       saveSignal: this.#saving.signal,
       checkLease: () => this.checkLease(),
+      confirmRight: () => void this.#host.confirmRight(),
       isExclusive: () => this.#host.isExclusive?.() ?? true,
       hasKey: (key) => shardOf(key, shards) === this.shard.shard,
       holdSave: () => this.#holdSave(),
@@ -265,12 +264,7 @@ export class Ownership<Name extends string, State> implements RequestScope {
 
   /** Fails the pending key loads of a shard that is leaving, so that the hand-over does not wait for them. */
   giveUpKeyLoads(): void {
-    if (this.#phase === 'draining') for (const keys of this.#keyScope?.held ?? []) keys.failKeyLoads();
-  }
-
-  /** Gives up the values of `stateByKey` that fail to be saved, as an operator has asked. */
-  discardUnsaved(): void {
-    for (const keys of this.#keyScope?.held ?? []) keys.discard();
+    if (this.#phase === 'draining') for (const keys of this.heldKeys) keys.failKeyLoads();
   }
 
   /**
@@ -278,7 +272,6 @@ export class Ownership<Name extends string, State> implements RequestScope {
    * are still running.
    */
   hurry(requestsMs: number): void {
-    for (const keys of this.#keyScope?.held ?? []) keys.hurry();
     if (this.#phase !== 'draining' || this.#hurry.isSet || this.#host.handlers.onDeactivate === undefined)
       return;
     this.#hurry.set(() => {
@@ -296,18 +289,20 @@ export class Ownership<Name extends string, State> implements RequestScope {
     // The ownership ends before any signal aborts, so that every listener finds the shard no longer owned.
     const release = this.hold();
     this.end();
-    if (this.#needsSave && !this.#saving.isAborted) this.#reportLoss();
+    if (this.#needsSave && !this.#saving.isAborted) this.#keepUnsaved();
     this.#saving.abort();
     this.#abort(this.#serving);
     release();
   }
 
-  #reportLoss(): void {
-    const { monitor } = this.#host;
+  /** Only `stateByKey` can save later. What the program's own `onDeactivate` has not saved by now is lost. */
+  #keepUnsaved(): void {
     const keys = this.#keyScope;
-    const names = keys?.held.flatMap(({ unsaved }) => unsaved.map(({ name }) => name)) ?? [];
-    if (names.length > 0) monitor.keysLost(this.shard, names, this.pendingSaves);
-    else if (this.#wholeState === undefined) monitor.lostBeforeSave(this.shard);
+    if (this.#isActivated && this.#wholeState === undefined) this.#host.monitor.lostBeforeSave(this.shard);
+    if (keys?.held.some(({ unsaved }) => unsaved.length > 0) !== true) return;
+    this.#keyScope = null;
+    this.#events.onUnsaved(keys);
+    for (const values of keys.values) values.keepUnsaved();
   }
 
   /** The values of `stateByKey`, if they are the shard's whole state. */

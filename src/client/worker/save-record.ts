@@ -11,7 +11,7 @@ const RECHECK_MS = 50;
 
 /** What a worker knows about the saves of `stateByKey`, across all its shards. */
 export class SaveRecord {
-  /** Whether any call of `unload` has succeeded on this worker. */
+  /** Whether any save has succeeded on this worker. */
   hasSaved = false;
   /** Whether a stopping worker has only the time left that its saves need. */
   isLastCall = false;

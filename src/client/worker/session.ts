@@ -92,6 +92,8 @@ export class WorkerSession<Name extends string, State> {
   readonly #leaseTimer: ResettableTimer;
   /** A timer that is set while enough of the lease is left to end the shards gracefully. */
   readonly #reserveTimer: ResettableTimer;
+  /** A timer that fires if a heartbeat is overdue, so that the lease is in danger. */
+  readonly #dangerTimer: ResettableTimer;
   /** The last error since the last successful heartbeat. */
   #trouble: EvenkeelError | null = null;
   #isCreating = false;
@@ -110,6 +112,7 @@ export class WorkerSession<Name extends string, State> {
     this.stopped = new Promise((resolve) => (this.#onStopped = resolve));
     this.#leaseTimer = new ResettableTimer(this.connecting.clock);
     this.#reserveTimer = new ResettableTimer(this.connecting.clock);
+    this.#dangerTimer = new ResettableTimer(this.connecting.clock);
     this.#check = options.check ? new StoreCheck(this.connecting.clock, options.check.bind(options)) : null;
     this.#client = new BrokerClient({
       ...this.connecting,
@@ -287,6 +290,7 @@ export class WorkerSession<Name extends string, State> {
   stop(cause: EvenkeelError | null = null): void {
     this.#leaseTimer.clear();
     this.#reserveTimer.clear();
+    this.#dangerTimer.clear();
     this.#client.stop();
     this.#loads.close();
     this.#shards.stop();
@@ -342,6 +346,7 @@ export class WorkerSession<Name extends string, State> {
     if (this.#phase.name === 'stopped') return;
     this.#phase = { name };
     this.#update([]);
+    if (name === 'stopped') this.#shards.giveUpKeys();
   }
 
   #permission(): Permission {
@@ -396,6 +401,10 @@ export class WorkerSession<Name extends string, State> {
     const dueAtMs = this.connecting.clock.now() + usableMs;
     this.#trouble = null;
     this.#leaseTimer.set(() => this.#expiring(this.connecting.clock.now() - dueAtMs), usableMs);
+    this.#dangerTimer.set(
+      () => this.#shards.saveChanges(),
+      Math.max(0, this.#client.leaseLeftMs - leaseMs * LEASE_RESERVE.inDanger),
+    );
     this.#reserveTimer.set(
       () => this.#update('all'),
       this.#client.leaseLeftMs - leaseMs * LEASE_RESERVE.atOnce,

@@ -2,7 +2,8 @@ import { Backoff } from '../../platform/backoff.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { reportedErrorOf } from '../session/unserved-report.ts';
 import type { UnservedShard } from '../session/unserved-report.ts';
-import type { PendingSaves } from './keys/key-scope.ts';
+import { KeptKeys } from './keys/kept-keys.ts';
+import type { HeldKeys, PendingSaves } from './keys/key-scope.ts';
 import { Ownership, type OwnershipHost } from './ownership.ts';
 import { TIMES } from '../../../placement/service/times.ts';
 
@@ -44,6 +45,9 @@ export class ShardRunner<Name extends string, State> {
    * over.
    */
   #saver: Ownership<Name, State> | null = null;
+  readonly #kept: KeptKeys;
+  /** The epoch at which the worker last had the right to save the shard. */
+  #rightEpoch: number | null = null;
   #lastEpoch: number | null = null;
   #isQueued = false;
   #failures = 0;
@@ -58,6 +62,7 @@ export class ShardRunner<Name extends string, State> {
     this.#resource = resource;
     this.#shard = shard;
     this.#host = host;
+    this.#kept = new KeptKeys(host.onIdle);
     this.#retry = new ResettableTimer(host.clock);
     this.#trial = new ResettableTimer(host.clock);
   }
@@ -68,19 +73,25 @@ export class ShardRunner<Name extends string, State> {
   }
 
   get isIdle(): boolean {
-    return this.#ownership === null && this.#saver === null;
+    return this.#ownership === null && this.#saver === null && !this.keepsKeys;
+  }
+
+  /** Whether values of `stateByKey` are left from an ownership that was interrupted. */
+  get keepsKeys(): boolean {
+    return !this.#kept.isEmpty;
   }
 
   get pendingSaves(): PendingSaves | null {
-    return this.#saver?.pendingSaves ?? this.#ownership?.pendingSaves ?? null;
+    return this.#saver?.pendingSaves ?? this.#ownership?.pendingSaves ?? this.#kept.pendingSaves;
   }
 
   get hasUnsaved(): boolean {
-    return this.#saver?.hasUnsaved === true || this.#ownership?.hasUnsaved === true;
+    return this.#heldKeys.some(({ unsaved }) => unsaved.length > 0);
   }
 
+  /** How many values of `stateByKey` are unsaved, and neither fail nor stall. */
   get savableKeys(): number {
-    return (this.#saver?.savableKeys ?? 0) + (this.#ownership?.savableKeys ?? 0);
+    return this.#heldKeys.reduce((sum, { savableKeys }) => sum + savableKeys, 0);
   }
 
   get isSaving(): boolean {
@@ -162,6 +173,7 @@ export class ShardRunner<Name extends string, State> {
   /** Ends the shard gracefully while the lease runs out. Its requests get only `requestsMs` to finish. */
   hurry(requestsMs: number): void {
     this.serve(null);
+    for (const keys of this.#heldKeys) keys.hurry();
     this.#ownership?.hurry(requestsMs);
     this.#saver?.hurry(requestsMs);
   }
@@ -170,21 +182,50 @@ export class ShardRunner<Name extends string, State> {
     this.#ownership?.giveUpKeyLoads();
   }
 
+  saveChanges(): void {
+    for (const keys of this.#heldKeys) keys.saveChanges();
+  }
+
+  /** Gives up the values of `stateByKey` that fail to be saved, as an operator has asked. */
   discardUnsaved(): void {
-    for (const ownership of [this.#saver, this.#ownership]) ownership?.discardUnsaved();
+    for (const keys of this.#heldKeys) keys.discard();
+  }
+
+  /**
+   * Notes that the worker leads the shard and may save it, and decides about the keys that it has kept. Nobody else has had the
+   * shard if its epoch is the same. A fence opens an epoch too, but only on a shard that this worker has confirmed.
+   */
+  noteRight(epoch: number, isFenced: boolean): void {
+    if (this.#kept.isPaused && (isFenced || epoch === this.#rightEpoch)) this.#kept.resume();
+    else if (this.#kept.isPaused) this.giveUpKeys();
+    this.#rightEpoch = epoch;
+  }
+
+  /** Forgets the kept keys, because another worker has had the shard, or this one has stopped. */
+  giveUpKeys(): void {
+    if (!this.keepsKeys) return;
+    const lost = this.#kept.drop();
+    if (lost.length > 0) this.#host.monitor.keysLost({ resource: this.#resource, shard: this.#shard }, lost);
+    this.#host.onIdle();
   }
 
   /** Stops at once, because another worker may own the shard at any moment. */
   interrupt(): void {
     this.#turnTo(null);
+    this.#kept.pause();
     this.#ownership?.interrupt();
     this.#saver?.interrupt();
+  }
+
+  get #heldKeys(): HeldKeys[] {
+    return [...(this.#saver?.heldKeys ?? []), ...(this.#ownership?.heldKeys ?? []), ...this.#kept.held];
   }
 
   #turnTo(epoch: number | null): void {
     this.#hasWorked = this.hasWorked;
     this.#epoch = epoch;
     this.#lastEpoch = epoch ?? this.#lastEpoch;
+    this.#rightEpoch = epoch ?? this.#rightEpoch;
     this.#sinceMs = this.#host.clock.now();
     this.#isFailing = null;
     // The failures are reset, so that a shard which returns and fails again is reported as quickly as the
@@ -229,6 +270,7 @@ export class ShardRunner<Name extends string, State> {
       onFailed: (cause, ranMs) => this.#failed(cause, ranMs),
       onStuck: () => this.#stuck(),
       onSavesLinger: () => this.#queueIfDue(),
+      onUnsaved: (keys) => this.#kept.add(keys),
       onEnded: () => {
         if (this.#saver === ownership) this.#saver = null;
         else this.#ownership = null;

@@ -127,9 +127,12 @@ export class WorkerShards<Name extends string, State> {
           });
   }
 
-  /** Whether all ownerships have ended, so that no handler or request is waited for. */
+  /** Whether all ownerships have ended, so that no handler, request or save is waited for. */
   get isIdle(): boolean {
-    return this.#options.monitor.openOwnerships === 0;
+    return (
+      this.#options.monitor.openOwnerships === 0 &&
+      ![...this.#runners.values()].some(({ keepsKeys }) => keepsKeys)
+    );
   }
 
   /** Resolves once `isIdle` holds, and late saves have had their time. Only one caller may wait at a time. */
@@ -245,6 +248,16 @@ export class WorkerShards<Name extends string, State> {
     );
   }
 
+  /** Saves what `stateByKey` has only in memory, because the lease is in danger. */
+  saveChanges(): void {
+    for (const runner of this.#runners.values()) runner.saveChanges();
+  }
+
+  /** Forgets the values that were kept in the hope of a new lease. */
+  giveUpKeys(): void {
+    for (const runner of this.#runners.values()) runner.giveUpKeys();
+  }
+
   discardUnsaved(ids: readonly string[]): void {
     for (const id of ids) this.#runners.get(id)?.discardUnsaved();
   }
@@ -346,6 +359,7 @@ export class WorkerShards<Name extends string, State> {
   /** Starts the handlers of a shard that this worker leads, or ends them gracefully if the shard is not active. */
   #serveIfActive(id: string, row: WatchedAssignment, table: Table<Name, State>): void {
     const runner = this.#runners.get(id);
+    runner?.noteRight(row.epoch, row.state === 'draining');
     // A closing worker takes on no new ownership, but goes on with one that it has served before, and with a
     // shard whose move was called off for its saves.
     const isKept = runner !== undefined && (runner.hasServed(row.epoch) || runner.pendingSaves !== null);
@@ -369,6 +383,8 @@ export class WorkerShards<Name extends string, State> {
     else if (led !== undefined && this.#options.isLeaseEnding())
       runner?.hurry(this.#options.client.leaseLeftMs * REQUESTS_PART);
     else runner?.interrupt();
+    const leader = this.#options.client.view.assignments.get(id)?.leader;
+    if (this.#permission !== 'outdated' && leader !== this.#options.id) runner?.giveUpKeys();
   }
 
   /** Queues what the cluster waits to hear about a shard that this worker leads. */

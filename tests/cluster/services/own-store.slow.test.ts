@@ -1,4 +1,4 @@
-// The store that docs/guides/own-store.md prints for `load` and `unload`, on a real PostgreSQL.
+// The store that docs/guides/own-store.md prints for `load` and `save`, on a real PostgreSQL.
 import { readFileSync } from 'node:fs';
 import { expect, it, onTestFinished, type TestContext } from 'vitest';
 import { stateByKey, type KeyedState, type Worker } from '../../../src/client/index.ts';
@@ -28,7 +28,7 @@ async function start(context: TestContext) {
   return { pool, cluster, counts, store: fencedStore(pool) };
 }
 
-it('the store keeps what is saved in unload through a join and two stops', async (context) => {
+it('the store keeps what is saved through a join and two stops', async (context) => {
   const { cluster, store, counts } = await start(context);
   const workers: Worker<'carts', KeyedState<Document>>[] = [];
   for (const id of ['w1', 'w2']) {
@@ -48,10 +48,10 @@ it('the store refuses a late save and a late load, of this owner and of an earli
   const { store, counts } = await start(context);
   const at = (later: number, sequence: number) => ({ resource: 'carts', epoch: 2 ** 50 + later, sequence });
   await store.load('k', at(0, 1));
-  await store.unload('k', { count: 2 }, at(0, 3));
-  await expect(store.unload('k', { count: 1 }, at(0, 2))).rejects.toThrow('newer claim');
+  await store.save('k', { count: 2 }, at(0, 3));
+  await expect(store.save('k', { count: 1 }, at(0, 2))).rejects.toThrow('newer claim');
   await store.load('k', at(1, 1));
-  await expect(store.unload('k', { count: 3 }, at(0, 9))).rejects.toThrow('newer claim');
+  await expect(store.save('k', { count: 3 }, at(0, 9))).rejects.toThrow('newer claim');
   await expect(store.load('k', at(0, 10))).rejects.toThrow('newer claim');
   expect(await counts()).toEqual([2]);
 });
@@ -61,7 +61,7 @@ it('the store saves a key whose row was deleted, and keeps resources apart', asy
   const call = { resource: 'carts', epoch: 1, sequence: 1 };
   await store.load('k', call);
   await pool.query('DELETE FROM documents');
-  await store.unload('k', { count: 1 }, call);
+  await store.save('k', { count: 1 }, call);
   expect(await store.load('k', { ...call, resource: 'profiles' })).toEqual({});
   expect(await store.load('k', call)).toEqual({ count: 1 });
 });

@@ -18,13 +18,17 @@ interface Options {
   pool?: number;
   /** Whether the workers have a `check`. It is a load of the key `CHECK` to `trouble`, through the same pool. */
   check?: boolean;
+  /** The handler that saves; `unload` by default. */
+  saves?: 'save' | 'unload';
+  /** Whether a save that has not reached the store ends when its signal aborts. */
+  heedsSignals?: boolean;
   /** These replace the nodes and the library, as by those of another release. */
   world?: ServiceWorld;
   stateByKey?: typeof stateByKey;
   more?: Partial<StateByKeyOptions<Counter>>;
 }
 
-/** Workers of `jobs` whose counts reach the store only in `unload`. A query that hangs ignores its signal. */
+/** Workers of `jobs` whose counts reach the store only when `stateByKey` saves them. A query that hangs ignores its signal. */
 export class KeyedService {
   readonly workers: Awaited<ReturnType<typeof this.world.worker<KeyedState<Counter>>>>[] = [];
   readonly keys: string[];
@@ -75,11 +79,23 @@ export class KeyedService {
   }
 
   async join(id: string, release = 'v1') {
-    const { shards = 8, pool = Infinity, exclusive, check, more } = this.#options;
+    const {
+      shards = 8,
+      pool = Infinity,
+      exclusive,
+      check,
+      more,
+      saves = 'unload',
+      heedsSignals,
+    } = this.#options;
     const connections = new Semaphore(pool);
     const query = async (key: string, call: Call, signal: AbortSignal) => {
       let take = () => {};
       await new Promise<void>((resolve) => connections.enter((take = resolve)));
+      if (heedsSignals && signal.aborted) {
+        connections.leave(take);
+        throw signal.reason;
+      }
       const effect = this.trouble(id, key, call);
       await sleep(this.clock, this.queryMs + this.extraMs(id, call, key));
       connections.leave(take);
@@ -100,7 +116,7 @@ export class KeyedService {
           this.loads.push(key);
           return { count: this.stored.get(key) ?? 0 };
         },
-        unload: async (key, { count }, { signal }) => {
+        [saves]: async (key: string, { count }: Counter, { signal }: { signal: AbortSignal }) => {
           this.mostSavesAtOnce = Math.max(this.mostSavesAtOnce, ++this.#saves);
           await query(key, 'unload', signal).finally(() => this.#saves--);
           this.stored.set(key, count);

@@ -8,24 +8,38 @@ export interface PendingSaves {
   readonly isStuck: boolean;
   /** One of the keys: if there is such a key, one whose save has failed or stalls. */
   readonly key: string;
-  /** Why the last call of `unload` for that key has failed; `null` if none has. */
+  /** Why the last save of that key has failed; `null` if none has. */
   readonly failure: { readonly cause: unknown } | null;
 }
 
+/** A key whose changes the store may lack. */
+export interface UnsavedKey {
+  readonly name: string;
+  readonly failure: PendingSaves['failure'];
+}
+
 /** The keys of a shard, as its `Ownership` sees them. */
-interface HeldKeys {
-  readonly unsaved: readonly { readonly name: string }[];
+export interface HeldKeys {
+  readonly hasValues: boolean;
+  readonly unsaved: readonly UnsavedKey[];
   /** How many of the unsaved keys neither fail nor stall. */
   readonly savableKeys: number;
   readonly pendingSaves: PendingSaves | null;
   get(key: string): { readonly demand: number } | undefined;
-  /** Called when the last request of a key has ended. */
-  onRequestsEnded(key: string): void;
+  onRequestEnded(key: string): void;
   /** Fails the callers who wait for a load. */
   failKeyLoads(): void;
+  /** Saves the changes without waiting for their time, because the lease is in danger. */
+  saveChanges(): void;
   /** Starts all saves at once, without waiting in the queue, because the lease is ending. */
   hurry(): void;
   discard(): void;
+  /** Keeps the values, but saves none until the next `close`. */
+  pause(): void;
+  /** Saves all values. Resolves once they are saved or paused, or another ownership has taken them. */
+  close(): Promise<void>;
+  /** Forgets all values without a save. */
+  drop(): void;
 }
 
 /** What one `stateByKey` keeps for an ownership. */
@@ -38,6 +52,8 @@ export interface ShardValues {
   activated(): void;
   /** Saves all values, as `onDeactivate` does. */
   close(signal: AbortSignal): Promise<void>;
+  /** Ends the use of the values, and pauses them if some are unsaved. The end of the ownership then leaves them alone. */
+  keepUnsaved(): void;
   /** Lets `close` return, although the saves go on. */
   stopWaiting(): void;
   /** Resolves once the saves of `close` have ended, or the next ownership has taken their values. */
@@ -64,6 +80,8 @@ export interface KeyScopeHost {
    * process.
    */
   readonly checkLease: () => void;
+  /** Like `checkLease`, but also once the ownership has ended. */
+  readonly confirmRight: () => void;
   /** Whether the cluster promises that the shard has one owner. */
   readonly isExclusive?: () => boolean;
   readonly hasKey: (key: string) => boolean;
@@ -94,9 +112,7 @@ export class KeyScope {
   }
 
   get pendingSaves(): PendingSaves | null {
-    const all = this.held.flatMap(({ pendingSaves }) => pendingSaves ?? []);
-    const worst = all.find(({ isStuck }) => isStuck) ?? all[0];
-    return worst === undefined ? null : { ...worst, keys: all.reduce((sum, { keys }) => sum + keys, 0) };
+    return pendingSavesOf(this.held);
   }
 
   /** How many calls of `use` work on a key, or wait for it. */
@@ -110,17 +126,23 @@ export class KeyScope {
    */
   countRequest(key: string, by: 1 | -1): void {
     const count = (this.#requests.get(key) ?? 0) + by;
-    if (count > 0) return void this.#requests.set(key, count);
-    this.#requests.delete(key);
-    for (const { keys } of this.values) keys?.onRequestsEnded(key);
+    if (count > 0) this.#requests.set(key, count);
+    else this.#requests.delete(key);
+    if (by === -1) for (const { keys } of this.values) keys?.onRequestEnded(key);
   }
 
-  hasRequestFor(key: string): boolean {
-    return this.#requests.has(key);
+  requestsFor(key: string): number {
+    return this.#requests.get(key) ?? 0;
   }
 
   /** Whether requests are under way, and none of them is for this key. */
   isUsedForOtherKey(key: string): boolean {
     return this.#requests.size > 0 && !this.#requests.has(key);
   }
+}
+
+export function pendingSavesOf(held: readonly HeldKeys[]): PendingSaves | null {
+  const all = held.flatMap(({ pendingSaves }) => pendingSaves ?? []);
+  const worst = all.find(({ isStuck }) => isStuck) ?? all[0];
+  return worst === undefined ? null : { ...worst, keys: all.reduce((sum, { keys }) => sum + keys, 0) };
 }

@@ -14,6 +14,7 @@ import { Backoff } from '../../../platform/backoff.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { ResettableTimer } from '../../../platform/resettable-timer.ts';
 import { unawaited } from '../../../platform/unawaited.ts';
+import type { Changes } from './changes.ts';
 import type { Call, OpenCalls } from './open-calls.ts';
 import type { Room } from './room.ts';
 import type { SaveQueue } from './save-queue.ts';
@@ -30,19 +31,27 @@ const RETRY = { firstMs: 100, maxMs: 1_000 };
 /** The last `sequence`. All keys share the counter, so that it outlives each of them. */
 let lastSequence = 0;
 
+export function nextSequence(): number {
+  return ++lastSequence;
+}
+
 /** What all keys of one `stateByKey` share. */
 export interface KeyTools {
   readonly clock: Clock;
   readonly loadMs: number | undefined;
   readonly calls: OpenCalls;
   readonly room: Room;
-  /** The queue of saves, or `null` if the program has no `unload`. */
+  /** The queue of saves, or `null` if the program has neither `save` nor `unload`. */
   readonly queue: SaveQueue | null;
 }
 
 /** What a key needs of its shard. */
 export interface KeyHome<Value> {
   readonly tools: KeyTools;
+  /** Whether no call may begin, because another worker may own the shard. */
+  readonly isPaused: boolean;
+  /** Returns what saves the changes of a key in time, or `null` if the program saves nothing. */
+  changesOf(key: Key<Value>): Changes | null;
   load(key: Key<Value>, call: Call, sequence: number): Promise<Value>;
   unload(key: Key<Value>, call: Call, sequence: number): Promise<unknown>;
   /** Whether, and how, a value that nobody uses must be unloaded. With `null` it may stay. */
@@ -53,7 +62,7 @@ export interface KeyHome<Value> {
   readonly lastChanceMs: number | null;
   /** The longest save that has succeeded since the worker began to stop, ms. */
   readonly longestSaveMs: number;
-  onUnloadFailed(key: Key<Value>, cause: unknown): void;
+  onSaveFailed(key: Key<Value>, cause: unknown, isSingledOut: boolean): void;
   onGone(key: Key<Value>): void;
 }
 
@@ -75,10 +84,11 @@ export class Key<Value = unknown> {
   users = 0;
   /** Whether no further work may begin on the value, so that the next use loads the key again. */
   isStale = false;
-  /** The failures of `unload` for this value: when the first call began, and when and why the last has failed. */
+  /** The failures to save this value: when the first call began, and when and why the last has failed. */
   failure: { readonly sinceMs: number; readonly atMs: number; readonly cause: unknown } | null = null;
   /** How long the open call of `unload` has stalled, ms. */
   stalledMs = 0;
+  readonly changes: Changes | null;
   readonly #home: KeyHome<Value>;
   #phase: Phase = 'empty';
   /** The call that is waited for. */
@@ -94,7 +104,7 @@ export class Key<Value = unknown> {
   /** Whether the signal of a load outlasts `loadMs`, because an abort has wasted a value before. */
   #sparesSignal = false;
   /** All loads of the key have one sequence, since only one of their values is used. */
-  readonly #loadSequence = ++lastSequence;
+  readonly #loadSequence = nextSequence();
   /** The timer for `loadMs`, and later for the pause after a failed unload. */
   readonly #timer: ResettableTimer;
   #backoff: Backoff | null = null;
@@ -106,10 +116,15 @@ export class Key<Value = unknown> {
     this.epoch = epoch;
     this.#home = home;
     this.#timer = new ResettableTimer(home.tools.clock);
+    this.changes = home.changesOf(this);
   }
 
   get hasValue(): boolean {
     return this.#phase === 'loaded' || this.#phase === 'unloading';
+  }
+
+  get isUnloading(): boolean {
+    return this.#phase === 'unloading';
   }
 
   get isGone(): boolean {
@@ -129,7 +144,7 @@ export class Key<Value = unknown> {
   /** Counts the caller among the users, if the value can be used at once. */
   take(): boolean {
     if (this.#phase !== 'loaded' || this.isStale) return false;
-    if (this.#home.isFrozen(this)) return false;
+    if (this.changes?.holdsBack === true || this.#home.isFrozen(this)) return false;
     this.users++;
     this.#home.tools.room.markBusy(this);
     this.#home.tools.queue?.leave(this.#unload);
@@ -191,7 +206,7 @@ export class Key<Value = unknown> {
       this.#waiters.delete(waiter);
       waiter.resolve(true);
     }
-    if (!this.isIdle) return;
+    if (!this.isIdle || this.#home.isPaused) return;
     const due = this.#home.dueOf(this);
     if (due === null) room.markIdle(this);
     else this.evict(due);
@@ -211,9 +226,28 @@ export class Key<Value = unknown> {
   /** Ends the use of the key, because its shard leaves. Work that still runs has had its time. */
   close(): void {
     this.users = 0;
+    this.changes?.stop();
     this.failure &&= { ...this.failure, sinceMs: this.#home.tools.clock.now() };
     this.#wake();
     if (!this.hasValue) this.drop();
+  }
+
+  /**
+   * Aborts the signals of a closed key, and keeps its value. A program may free a value when its signal aborts, so the value is
+   * only saved, and the next use loads the key again.
+   */
+  pause(): void {
+    this.isStale = true;
+    this.#timer.clear();
+    this.#home.tools.queue?.forget(this.#unload);
+    this.#valueSignal?.abort();
+    this.changes?.abort();
+    for (const { aborted } of this.#calls) aborted.abort();
+  }
+
+  /** Notes a failure of `save` or `unload`. */
+  noteFailure({ beganAtMs }: Call, cause: unknown): void {
+    this.failure = { sinceMs: this.failure?.sinceMs ?? beganAtMs, atMs: this.#home.tools.clock.now(), cause };
   }
 
   /** Forgets the key without a save, and aborts its signals. */
@@ -224,6 +258,8 @@ export class Key<Value = unknown> {
     if (!isSaving) this.#call = null;
     this.#phase = isSaving ? 'dropped' : 'gone';
     this.#timer.clear();
+    this.changes?.stop();
+    this.changes?.abort();
     room.delete(this);
     queue?.forget(this.#unload);
     this.#home.onGone(this);
@@ -297,7 +333,7 @@ export class Key<Value = unknown> {
     const call = this.#begin('unloading');
     this.#timer.clear();
     unawaited(
-      this.#home.unload(this, call, ++lastSequence).then(
+      this.#home.unload(this, call, nextSequence()).then(
         () => this.#unloaded(call),
         (cause: unknown) => this.#unloadThrew(call, cause),
       ),
@@ -321,18 +357,21 @@ export class Key<Value = unknown> {
     else this.advance();
   }
 
-  #unloadFailed({ beganAtMs }: Call, cause: unknown): void {
-    const { clock, queue } = this.#home.tools;
+  #unloadFailed(call: Call, cause: unknown): void {
+    const { queue } = this.#home.tools;
+    if (this.#home.isPaused) return;
     const restMs = (this.#backoff ??= new Backoff(RETRY)).next() - RETRY.firstMs;
-    this.failure = { sinceMs: this.failure?.sinceMs ?? beganAtMs, atMs: clock.now(), cause };
-    queue?.noteFailure(this.#unload, beganAtMs);
+    this.noteFailure(call, cause);
+    queue?.noteFailure(this.#unload, call.beganAtMs);
+    // From here on, the save is repeated between the requests, which no longer wait for it.
+    this.changes?.stopHoldingBack();
     // The slot is kept for a moment. Otherwise a store that refuses at once would get all waiting saves together.
     this.#timer.set(() => {
       queue?.leave(this.#unload);
       this.#timer.set(() => this.advance(), restMs);
     }, RETRY.firstMs);
     if (this.#phase === 'unloading') this.failWaiters();
-    this.#home.onUnloadFailed(this, cause);
+    this.#home.onSaveFailed(this, cause, this.isSingledOut);
     this.#notify();
     this.advance();
   }
@@ -378,7 +417,7 @@ export class Key<Value = unknown> {
     if (this.#phase !== 'loading' || !call.aborted.isAborted) this.#patience *= 2;
     if (this.#phase === 'loading') this.#becomeEmpty();
     else if (this.#phase === 'dropped') this.drop();
-    else this.#unloadFailed(call, `unload has not returned within ${Math.round(afterMs)} ms`);
+    else this.#unloadFailed(call, `the save has not returned within ${Math.round(afterMs)} ms`);
   }
 
   /** Notes the end of a call, and returns whether its result counts. */

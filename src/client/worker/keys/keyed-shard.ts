@@ -15,13 +15,16 @@ export class KeyedShard<Value> implements ShardValues {
   readonly #host: KeyedHost<Value>;
   readonly #holder: Holder;
   #opened: ShardKeys<Value> | null = null;
-  #isClosed = false;
+  #isClosed: boolean;
+  #isKept = false;
   saved = Promise.resolve();
   stopWaiting = (): void => {};
 
   constructor(host: KeyedHost<Value>, shard: OwnedShard, scope: KeyScope | undefined) {
     this.#host = host;
     this.#holder = { shard, scope };
+    // An `onActivate` that outlasts its ownership must not take the values that are kept for the next one.
+    this.#isClosed = scope?.host.saveSignal.aborted === true;
     scope?.values.push(this);
     scope?.host.saveSignal.addEventListener('abort', () => this.#drop());
   }
@@ -38,9 +41,15 @@ export class KeyedShard<Value> implements ShardValues {
     if (!this.#isClosed) this.keys?.reload(key);
   }
 
+  keepUnsaved(): void {
+    if (!this.keys?.unsaved.length) return;
+    this.#isClosed = this.#isKept = true;
+    this.keys.pause();
+  }
+
   /** Saves all values. Resolves once they are saved, `signal` has aborted, or `stopWaiting` is called. */
   async close(signal: AbortSignal): Promise<void> {
-    if (signal.aborted) return this.#drop();
+    if (signal.aborted || this.#isKept) return this.#drop();
     signal.addEventListener('abort', () => this.#drop());
     this.#isClosed = true;
     if (this.keys === null) return;
@@ -63,7 +72,7 @@ export class KeyedShard<Value> implements ShardValues {
 
   #drop(): void {
     this.#isClosed = true;
-    this.keys?.drop();
+    if (!this.#isKept) this.keys?.drop();
   }
 
   async #use<T>(name: string, work: (value: Value) => T | Promise<T>): Promise<T> {
@@ -83,13 +92,15 @@ export class KeyedShard<Value> implements ShardValues {
     }
     this.#checkOpen();
     if (isShared) keys.markShared(key);
-    const letGo = this.#host.unload && scope?.host.holdSave();
+    const letGo = key.changes && scope?.host.holdSave();
+    const noteEnd = key.changes?.noteUse();
     try {
       return await work(key.value);
     } catch (thrown) {
       key.noteFailedWork(thrown);
       throw thrown;
     } finally {
+      noteEnd?.();
       // A close has already stopped counting the users.
       if (!this.#isClosed) key.release();
       letGo?.();

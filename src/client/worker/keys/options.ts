@@ -10,7 +10,7 @@ import type { OwnedShard } from '../options.ts';
  */
 export type KeyShard = Pick<OwnedShard, 'resource' | 'shard' | 'epoch' | 'signal'>;
 
-/** What a call of `load` or `unload` gets beside its key. */
+/** What a call of `load`, `save` or `unload` gets beside its key. */
 export interface KeyCall extends KeyShard {
   /**
    * Orders the calls for a key within one epoch. A store that refuses any write below the highest `(epoch, sequence)` that it
@@ -29,9 +29,14 @@ export interface StateByKeyOptions<Value> {
    */
   readonly loadMs?: number | undefined;
   /**
-   * Saves or frees a value that is idle, or whose shard leaves. If it throws, the value stays loaded and it is called again. A
-   * shard moves only once its values are saved. It is not called once the worker has lost the shard, because it could
-   * overwrite what the next owner has saved.
+   * Saves a value that has been used: within about 30 s, when the worker loses the nodes, and before the value is unloaded. The
+   * value stays in use, so read it before the first `await`. If it throws, it is called again. A shard moves only once its
+   * values are saved. It is not called while another worker may own the shard.
+   */
+  readonly save?: ((key: string, value: NoInfer<Value>, shard: KeyCall) => unknown) | undefined;
+  /**
+   * Frees a value that is idle, or whose shard leaves. If it throws, the value stays loaded and it is called again. Without
+   * `save` it saves the value too, so a value in use is unloaded whenever `save` would be called, and is then loaded again.
    */
   readonly unload?: ((key: string, value: NoInfer<Value>, shard: KeyCall) => unknown) | undefined;
   /** How long a value stays loaded after its last use, ms; 60,000 by default. */
@@ -41,7 +46,7 @@ export interface StateByKeyOptions<Value> {
    * idle longest is unloaded.
    */
   readonly maxKeys?: number | undefined;
-  /** Gets the failures of `unload` for idle values. By default they are written to standard error. */
+  /** Gets the failures to save a value whose shard is not leaving. By default they are written to standard error. */
   readonly onError?: ((error: EvenkeelError) => void) | undefined;
   /** Replaces the system's clock. */
   readonly clock?: Clock | undefined;
@@ -61,6 +66,7 @@ export interface KeyedState<Value> {
 export const STATE_BY_KEY_RULES: Rules<StateByKeyOptions<unknown>> = {
   load: required(FUNCTION),
   loadMs: wholeNumber(1, 3_600_000),
+  save: FUNCTION,
   unload: FUNCTION,
   idleMs: wholeNumber(1, 7 * 86_400_000),
   maxKeys: wholeNumber(1),

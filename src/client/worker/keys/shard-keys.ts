@@ -1,12 +1,15 @@
 import { EvenkeelError } from '../../../errors.ts';
 import { describeThrown } from '../../../platform/thrown.ts';
 import type { OwnedShard } from '../options.ts';
+import type { Changes } from './changes.ts';
+import { EarlyUnload } from './early-unload.ts';
 import type { KeyScope, PendingSaves } from './key-scope.ts';
 import { keyText } from './key-text.ts';
 import { Key, PATIENCE_MS, type KeyHome, type KeyTools } from './key.ts';
 import type { Call } from './open-calls.ts';
 import type { KeyCall, StateByKeyOptions } from './options.ts';
 import { OwedSaves } from './owed-saves.ts';
+import { SavesInUse } from './saves-in-use.ts';
 
 /** What stands for `handOverMs` and `saveMs` if a shard belongs to no worker, as in a program's tests, ms. */
 const UNSCOPED_RELEASE_MS = 10_000;
@@ -14,8 +17,11 @@ const UNSCOPED_RELEASE_MS = 10_000;
 const STALLED_MS = 1_000;
 
 /** What all shards of one `stateByKey` share. */
-export interface KeysHost<Value> extends KeyTools, Pick<StateByKeyOptions<Value>, 'load' | 'unload'> {
+export interface KeysHost<Value>
+  extends KeyTools, Pick<StateByKeyOptions<Value>, 'load' | 'save' | 'unload'> {
   readonly onError: (error: EvenkeelError) => void;
+  /** Called when a call of `use` keeps `unload` from saving a key in time. */
+  readonly onHeld: (key: string) => void;
 }
 
 /** The ownership that has the keys. A shard that belongs to no worker, as in a test, has no `scope`. */
@@ -34,6 +40,7 @@ export interface Holder {
 export class ShardKeys<Value> implements KeyHome<Value> {
   readonly tools: KeysHost<Value>;
   holder: Holder;
+  isPaused = false;
   readonly #keys = new Map<string, Key<Value>>();
   readonly #owed: OwedSaves<Value>;
   readonly #releaseMs: number;
@@ -65,7 +72,12 @@ export class ShardKeys<Value> implements KeyHome<Value> {
 
   /** The keys whose changes would be lost if the shard were lost now. */
   get unsaved(): Key<Value>[] {
-    return this.tools.queue === null ? [] : this.#loaded;
+    return this.#loaded.filter(({ changes }) => changes?.isUnsaved === true);
+  }
+
+  get hasValues(): boolean {
+    for (const { hasValue } of this.#keys.values()) if (hasValue) return true;
+    return false;
   }
 
   get savableKeys(): number {
@@ -99,6 +111,8 @@ export class ShardKeys<Value> implements KeyHome<Value> {
     const key = this.#keys.get(name) ?? this.#add(name);
     const granted = key.wait(key.hasValue ? unloadMs : loadMs);
     if (this.isFrozen(key)) this.#endWaitsOnLeaving();
+    // A value that only waits for its turn to be saved is now in demand.
+    else if (key.isIdle) key.advance();
     return (await granted) ? key : null;
   }
 
@@ -134,6 +148,10 @@ export class ShardKeys<Value> implements KeyHome<Value> {
     for (const key of this.#keys.values()) key.failLoad(error);
   }
 
+  saveChanges(): void {
+    if (this.#isOpen) for (const { changes } of this.#loaded) changes?.saveSoon();
+  }
+
   hurry(): void {
     if (this.#isHurried) return;
     this.#isHurried = true;
@@ -158,6 +176,7 @@ export class ShardKeys<Value> implements KeyHome<Value> {
   open(holder: Holder): void {
     this.holder = holder;
     this.#isOpen = true;
+    this.isPaused = false;
     this.#isHurried = false;
     for (const key of this.#loaded) this.tools.room.add(key);
     this.#closing?.resolve();
@@ -166,6 +185,8 @@ export class ShardKeys<Value> implements KeyHome<Value> {
   /** Saves all values. Resolves once all are saved, or another ownership has opened them. */
   close(): Promise<void> {
     this.#stopUse();
+    if (this.isPaused) for (const key of this.#loaded) key.close();
+    this.isPaused = false;
     this.#owed.await(this.#loaded, 'handOver');
     if (this.#owed.isEmpty) return Promise.resolve();
     return new Promise((resolve, reject) => {
@@ -174,11 +195,40 @@ export class ShardKeys<Value> implements KeyHome<Value> {
     });
   }
 
-  /** Forgets all values without a save, because another worker may own the shard. */
+  /** Keeps the values, but saves none until the next `close`, because another worker may own the shard. */
+  pause(): void {
+    if (this.isPaused) return;
+    this.isPaused = true;
+    this.#isHurried = false;
+    this.#stopUse();
+    for (const key of this.#owed.keys) this.#owed.delete(key);
+    for (const key of this.#loaded) key.pause();
+    this.#closing?.resolve();
+  }
+
+  /** Forgets all values without a save. */
   drop(): void {
     this.#stopUse();
     for (const key of this.unsaved) this.holder.scope?.host.saves.noteLost(key);
     for (const key of this.#keys.values()) key.drop();
+  }
+
+  changesOf(key: Key<Value>): Changes | null {
+    const { tools } = this;
+    if (tools.queue === null) return null;
+    if (tools.save === undefined) {
+      const requests = (): number => this.holder.scope?.requestsFor(key.name) ?? 0;
+      return new EarlyUnload(key, { clock: tools.clock, requests, onHeld: () => tools.onHeld(key.name) });
+    }
+    return new SavesInUse(key, {
+      tools,
+      save: (call, sequence) => this.#call('save', key, call, sequence),
+      onSaved: () => this.#saved(key),
+      onFailed: (call, cause, isSingledOut) => {
+        key.noteFailure(call, cause);
+        this.onSaveFailed(key, cause, isSingledOut);
+      },
+    });
   }
 
   async load(key: Key<Value>, call: Call, sequence: number): Promise<Value> {
@@ -198,33 +248,30 @@ export class ShardKeys<Value> implements KeyHome<Value> {
   }
 
   async unload(key: Key<Value>, call: Call, sequence: number): Promise<void> {
-    const { clock, queue, unload } = this.tools;
-    const saves = this.holder.scope?.host.saves;
-    // This yields first, so that the program's code does not run inside the loop of the queue.
-    await Promise.resolve();
-    this.holder.scope?.host.checkLease();
-    if (call.aborted.isAborted) return;
-    const atOnce = queue?.running ?? 0;
-    await unload?.(key.name, key.value, this.#describe(key, call, sequence));
-    const tookMs = clock.now() - call.beganAtMs;
-    queue?.noteSuccess(call.beganAtMs, saves?.leftMs);
-    saves?.succeeded(tookMs, Math.max(1, atOnce, queue?.running ?? 0));
-    if (saves?.isStopping === true && this.#owed.has(key) && tookMs >= this.#releaseMs)
+    const { clock, save } = this.tools;
+    if (key.changes instanceof SavesInUse) await key.changes.saveForUnload(call, sequence);
+    if (save === undefined || this.tools.unload !== undefined)
+      await this.#call('unload', key, call, sequence);
+    const isSlow = clock.now() - call.beganAtMs >= this.#releaseMs;
+    if (this.holder.scope?.host.saves.isStopping === true && this.#owed.has(key) && isSlow)
       this.#barred.add(key.name);
   }
 
   dueOf(key: Key<Value>): 'queued' | 'now' | null {
-    if (key.isStale && this.#isOpen) return 'now';
-    if (this.#owed.has(key)) return this.#isHurried ? 'now' : 'queued';
-    return this.#takeAsProbe(key) ? 'now' : null;
+    const isOwed = this.#owed.has(key);
+    if (key.isStale && this.#isOpen && (key.demand > 0 || !isOwed)) return 'now';
+    if (isOwed) return this.#isHurried ? 'now' : 'queued';
+    return this.#takeAsProbe(key) ? 'now' : (key.changes?.due ?? null);
   }
 
-  onRequestsEnded(name: string): void {
+  onRequestEnded(name: string): void {
     const key = this.#keys.get(name);
-    if (key?.isIdle === true && !this.#owed.has(key) && this.#takeAsProbe(key)) key.evict('now');
+    if (key?.isIdle !== true || this.#owed.has(key) || !this.#isOpen) return;
+    const due = this.dueOf(key);
+    if (due !== null) key.evict(due);
   }
 
-  onUnloadFailed(key: Key<Value>, cause: unknown): void {
+  onSaveFailed(key: Key<Value>, cause: unknown, isSingledOut: boolean): void {
     const { names, atMs } = this.#discarded;
     if (names.has(key.name) && this.tools.clock.now() - atMs < PATIENCE_MS) return this.#discard(key);
     const isDistrusted = this.#distrusted.has(key);
@@ -239,8 +286,9 @@ export class ShardKeys<Value> implements KeyHome<Value> {
       this.#report(key, 'which is loaded again all the same, so state may be lost', cause);
       key.drop();
     } else if (this.#owed.has(key) || !key.isStale) {
-      // An idle value that cannot be saved would also block a move, so the cluster hears of it now.
-      if (!this.#owed.has(key)) this.#report(key, 'which stays loaded', cause);
+      // An outage of the store hits all keys, and the program hears only of the first.
+      if (!this.#owed.has(key) && isSingledOut) this.#report(key, 'which stays loaded', cause);
+      // A value that cannot be saved would also block a move, so the cluster hears of it now.
       this.#owed.add(key);
       if (this.#isOpen && this.isFrozen(key)) this.#endWaitsOnLeaving();
     }
@@ -255,6 +303,28 @@ export class ShardKeys<Value> implements KeyHome<Value> {
 
   get #loaded(): Key<Value>[] {
     return [...this.#keys.values()].filter(({ hasValue }) => hasValue);
+  }
+
+  async #call(name: 'save' | 'unload', key: Key<Value>, call: Call, sequence: number): Promise<void> {
+    const { clock, queue, save } = this.tools;
+    const host = this.holder.scope?.host;
+    // This yields first, so that the program's code does not run inside the loop of the queue.
+    await Promise.resolve();
+    if (!call.aborted.isAborted) host?.confirmRight();
+    if (call.aborted.isAborted) throw call.aborted.signal.reason;
+    const atOnce = queue?.running ?? 0;
+    await this.tools[name]?.(key.name, key.value, this.#describe(key, call, sequence));
+    // Beside `save`, an `unload` only frees, and says nothing about the store.
+    if (name === 'unload' && save !== undefined) return;
+    queue?.noteSuccess(call.beganAtMs, host?.saves.leftMs);
+    host?.saves.succeeded(clock.now() - call.beganAtMs, Math.max(1, atOnce, queue?.running ?? 0));
+  }
+
+  /** A value that stays loaded owes nothing more once `save` has succeeded. */
+  #saved(key: Key<Value>): void {
+    if (!this.#isOpen || key.isStale || key.isUnloading) return;
+    key.failure = null;
+    this.#owed.delete(key);
   }
 
   #add(name: string): Key<Value> {
@@ -274,7 +344,7 @@ export class ShardKeys<Value> implements KeyHome<Value> {
    */
   #takeAsProbe(key: Key<Value>): boolean {
     const { scope } = this.holder;
-    if (this.tools.queue === null || scope === undefined || scope.hasRequestFor(key.name)) return false;
+    if (this.tools.queue === null || scope === undefined || scope.requestsFor(key.name) > 0) return false;
     if (!scope.host.saves.takeProbe()) return false;
     this.#owed.await([key], 'trial');
     return true;
@@ -304,7 +374,7 @@ export class ShardKeys<Value> implements KeyHome<Value> {
 
   #report({ name: key }: Key<Value>, consequence: string, cause: unknown): void {
     const { resource, shard } = this.holder.shard;
-    const message = `unload has failed for a key of ${resource}/${shard}, ${consequence}: ${describeThrown(cause)} (the key is ${keyText(key)})`;
+    const message = `the save has failed for a key of ${resource}/${shard}, ${consequence}: ${describeThrown(cause)} (the key is ${keyText(key)})`;
     const error = Object.assign(new EvenkeelError('internal', message, { resource, shard, key }), { cause });
     queueMicrotask(() => this.tools.onError(error));
   }

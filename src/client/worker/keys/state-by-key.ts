@@ -1,11 +1,12 @@
 // The handlers of `stateByKey` are part of the worker's core. They find the shard's `Ownership` through its signal
 // (`../scopes.ts`), and the ownership then asks them which keys are in use or unsaved.
 import { AsyncResource } from 'node:async_hooks';
-import type { EvenkeelError } from '../../../errors.ts';
+import { EvenkeelError } from '../../../errors.ts';
 import { createSystemClock } from '../../../platform/clock.ts';
 import { checkOptions } from '../../connecting/option-checks.ts';
 import type { ActiveShard, OwnedShard } from '../options.ts';
 import { keyScopeOf } from '../scopes.ts';
+import { keyText } from './key-text.ts';
 import { KeyedShard, type KeyedHost } from './keyed-shard.ts';
 import { OpenCalls } from './open-calls.ts';
 import { STATE_BY_KEY_RULES, type KeyedState, type StateByKeyOptions } from './options.ts';
@@ -19,7 +20,7 @@ import { SaveQueue } from './save-queue.ts';
 const SHARD = Symbol('evenkeel keys');
 
 /**
- * Returns the handlers for a service that loads each key at its first use: `onActivate`, and with `unload` also `onDeactivate`.
+ * Returns the handlers for a service that loads each key at its first use: `onActivate`, and with `save` or `unload` also `onDeactivate`.
  *
  * @example
  * const worker = await joinCluster({ id, resources, ...stateByKey({ load: (key, { epoch }) => claimCart(key, epoch) }) });
@@ -38,7 +39,7 @@ export function stateByKey<Value>(options: StateByKeyOptions<Value>): {
       const shard = new KeyedShard(host, owned, keyScopeOf(owned));
       return Object.assign(shard.state, { [SHARD]: shard });
     },
-    ...(options.unload && {
+    ...(host.queue && {
       async onDeactivate({ state, signal }) {
         const shard = (state as { [SHARD]?: KeyedShard<Value> })[SHARD];
         if (shard === undefined)
@@ -51,17 +52,28 @@ export function stateByKey<Value>(options: StateByKeyOptions<Value>): {
 
 function hostFor<Value>(options: StateByKeyOptions<Value>): KeyedHost<Value> {
   const { clock = createSystemClock(), loadMs, idleMs = 60_000, maxKeys = 10_000 } = options;
+  const { save, unload, onError = print } = options;
+  let hasReportedHeld = false;
   return {
     clock,
     loadMs,
-    // `load` and `unload` are bound, since a program may have written them as methods that use `this`.
+    // The handlers are bound, since a program may have written them as methods that use `this`.
     load: options.load.bind(options),
-    // `unload` runs in the present async context. That of a request may have another tenant, or a finished transaction.
-    unload: options.unload && AsyncResource.bind(options.unload.bind(options)),
-    onError: options.onError ?? print,
+    // These run in the present async context. That of a request may have another tenant, or a finished transaction.
+    save: save && AsyncResource.bind(save.bind(options)),
+    unload: unload && AsyncResource.bind(unload.bind(options)),
+    onError,
+    onHeld(key) {
+      if (hasReportedHeld) return;
+      hasReportedHeld = true;
+      const message = `unload cannot save a value while a call of use holds it, so a crash would lose its changes: give stateByKey a function save (the key is ${keyText(key)})`;
+      queueMicrotask(() =>
+        onError(new EvenkeelError('invalid_argument', message, { key, reason: 'needs_save' })),
+      );
+    },
     room: new Room(clock, { maxKeys, idleMs }),
     calls: new OpenCalls(clock),
-    queue: options.unload ? new SaveQueue(clock) : null,
+    queue: (save ?? unload) ? new SaveQueue(clock) : null,
     shards: new WeakMap(),
   };
 }

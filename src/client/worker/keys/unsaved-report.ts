@@ -34,7 +34,7 @@ export function unsavedReport(
       key: hashOfKey(example.key),
       error: example.failure
         ? reportedErrorOf(example.failure.cause, example.key)
-        : 'unload has not returned',
+        : 'the save has not returned',
     }),
     ...(example && isUnproven && { isUnproven }),
   };

@@ -98,24 +98,20 @@ it('loses no count while keys of several shards compete for room, expire and are
   expect(refusals).toEqual(new Set(['overloaded']));
 });
 
-it.each([true, false])(
-  'does not save an idle key after a pause beyond the lease (with unload: %s)',
-  async (hasUnload) => {
-    const { world, worker, store, add } = await counters({
-      idleMs: 8_000,
-      ...(!hasUnload && { unload: undefined }),
-    });
-    await world.outcome(add('a'));
-    // The timers of the values run first.
-    worker.process.stall();
-    await world.advance(9_000);
-    worker.process.resume(true);
-    await world.advance(100);
-    expect([store.counts.size, worker.errors.some(({ message }) => message.includes('may be lost'))]).toEqual(
-      [0, hasUnload],
-    );
-  },
-);
+it('saves no idle key after a pause beyond the lease, until it has a new lease', async () => {
+  const { world, worker, store, add } = await counters({ idleMs: 8_000 });
+  await world.outcome(add('a'));
+  // The timers of the values run first.
+  worker.process.stall();
+  await world.advance(9_000);
+  for (const { process } of world.nodes) process.stall();
+  worker.process.resume(true);
+  await world.advance(1_000);
+  expect(store.counts.size).toBe(0);
+  for (const { process } of world.nodes) process.resume(true);
+  await world.advance(10_000);
+  expect([...store.counts]).toEqual([['a', 1]]);
+});
 
 it('makes room with the idle keys of a shard that waits for a slow request', async () => {
   const { world, clock, worker, add } = await counters({ maxKeys: 1 }, 8);

@@ -63,9 +63,9 @@ describe('a stopping worker whose lease ends while saves are open', () => {
     expect(tookMs).toBeLessThan(7_000 + afterMs);
   });
 
-  it('gives up those that hang after handOverMs and saveMs', async () => {
+  it('waits for the nodes for all of its time if they hang', async () => {
     const [, tookMs] = await stopAlone('hangs');
-    expect(tookMs).toBeGreaterThan(10_000);
-    expect(tookMs).toBeLessThan(15_000);
+    expect(tookMs).toBeGreaterThan(30_000);
+    expect(tookMs).toBeLessThan(35_000);
   });
 });
