@@ -16,8 +16,8 @@ export interface StoreScene {
   /** How many connections to the store each worker has. */
   readonly pool: number;
   readonly heedsSignals: boolean;
-  /** Whether changes reach the store only in `unload`. */
-  readonly savesInUnload: boolean;
+  /** Whether changes reach the store only in `save` or `unload`. */
+  readonly savesLater: boolean;
   readonly idleMs: number;
   readonly electionAtMs: number | null;
   /** Whether the workers have a `check`, which goes through the same pool. */
@@ -39,7 +39,7 @@ export function drawStoreScene(random: SimRandom): StoreScene {
     workers: 2 + random.below(3),
     pool: random.pick([2, 10, 1_000]),
     heedsSignals: random.chance(0.3),
-    savesInUnload: random.chance(0.6),
+    savesLater: random.chance(0.6),
     idleMs: random.pick([4_000, 60_000]),
     electionAtMs: random.chance(0.25) ? random.below(lastsMs) : null,
     hasCheck: random.chance(0.5),

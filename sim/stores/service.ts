@@ -1,6 +1,13 @@
 import { createServer, type IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { joinCluster, stateByKey, type Worker, type KeyedState } from '../../src/client/index.ts';
+import {
+  joinCluster,
+  shardOf,
+  stateByKey,
+  type KeyCall,
+  type KeyedState,
+  type Worker,
+} from '../../src/client/index.ts';
 import type { EvenkeelError } from '../../src/errors.ts';
 import { within } from '../../src/platform/waits.ts';
 import type { Machines } from '../mistakes/machines.ts';
@@ -64,6 +71,7 @@ export async function startPod(site: Site, id: string, release: string, statedRe
   const [pool, referee] = [store.connect(clock, fateOf), new Referee(clock, GIVEN_UP_MS.usual)];
   const errors: EvenkeelError[] = [];
   const onError = (error: EvenkeelError): void => void errors.push(error);
+  const saver = shardOf(id, 2) === 0 ? 'save' : 'unload';
   const worker = await joinCluster({
     ...{ id, release: statedRelease, address: `http://${id}`, endpoints, clock, random, net, onError },
     timeoutMs: 30_000,
@@ -79,16 +87,16 @@ export async function startPod(site: Site, id: string, release: string, statedRe
           changes: await referee.call('load', key, epoch, () => pool.load(key, call)),
         };
       },
-      unload: scene.savesInUnload
-        ? (key, { changes }, call) =>
-            referee.call('unload', key, call.epoch, () => pool.save(key, call, changes))
-        : undefined,
+      ...(scene.savesLater && {
+        [saver]: (key: string, { changes }: Cart, call: KeyCall) =>
+          referee.call(saver, key, call.epoch, () => pool.save(key, call, changes)),
+      }),
     }),
   });
   const apply = (state: KeyedState<Cart>, key: string, change: number): Promise<void> =>
     state.use(key, (cart) =>
       referee.call('use', key, cart.epoch, async () => {
-        if (!scene.savesInUnload) await write(key, cart, change);
+        if (!scene.savesLater) await write(key, cart, change);
         cart.changes.add(change);
       }),
     );
