@@ -1,8 +1,9 @@
 import type { Clock } from '../../platform/clock.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import { isRefusal } from './sql-states.ts';
-import { statementsFor } from './statements.ts';
-import type { Pool } from './tables.ts';
+import { statementsFor, type Statements } from './statements.ts';
+import { findRulesSql, noRulesSql, type Findings } from './table-rules.ts';
+import { tableNames, type Pool } from './tables.ts';
 
 /** While the table has a rule, the store looks this often whether that is gone, ms. */
 const LOOK_EVERY_MS = 60_000;
@@ -24,6 +25,7 @@ export class GroupCommit {
   readonly isGuarded: boolean;
   readonly #pool: Pool;
   readonly #options: GroupCommitOptions;
+  #statements: Statements;
   #isTablePlain = false;
   #nextLookAtMs = -Infinity;
 
@@ -31,6 +33,12 @@ export class GroupCommit {
     this.isGuarded = options.chosen === undefined;
     this.#pool = pool;
     this.#options = options;
+    this.#statements = statementsFor(options.schema, this.isGuarded ? 'false' : undefined);
+  }
+
+  /** The statements for writes that several changes share. They may differ after each look. */
+  get statements(): Statements {
+    return this.#statements;
   }
 
   /** Answers from the last look at the table, and starts the next one if that is due. */
@@ -46,9 +54,12 @@ export class GroupCommit {
   /** Looks for rules in the table. It never rejects. */
   async look(): Promise<void> {
     const { clock, schema } = this.#options;
+    const { documents } = tableNames(schema);
     this.#nextLookAtMs = clock.now() + LOOK_EVERY_MS;
     try {
-      this.#isTablePlain = (await this.#pool.query(statementsFor(schema).findRules)).rows.length === 0;
+      const findings = (await this.#pool.query(findRulesSql(documents))).rows[0] as Findings;
+      this.#statements = statementsFor(schema, noRulesSql(documents, findings));
+      this.#isTablePlain = findings.kind !== 'has rules';
     } catch (error) {
       // Callers hear of an outage through their own statements. A catalog that is closed to the store may hide a rule.
       if (isRefusal(error)) this.#isTablePlain = false;

@@ -5,9 +5,11 @@ import { EvenkeelError } from '../../errors.ts';
  * It has names and no ids, so that it outlasts a restore.
  */
 export function reachedSql(documents: string): string {
-  const oid = `'${documents}'::regclass`;
-  return `(SELECT concat(CASE WHEN row_security_active(${oid}) THEN 'row-level security of the ' END,
-    type, ' ', current_database(), '.', identity) FROM pg_identify_object('pg_class'::regclass, ${oid}, 0))`;
+  const oid = `'${documents}'::regclass::oid`;
+  // Two calls cost less than planning a subquery.
+  const table = `(pg_identify_object('pg_class'::regclass::oid, ${oid}, 0))`;
+  return `concat(CASE WHEN row_security_active(${oid}) THEN 'row-level security of the ' END,
+    ${table}.type, ' ', current_database(), '.', ${table}.identity)`;
 }
 
 /**

@@ -90,8 +90,6 @@ export class Rows {
   readonly #resource: string;
   readonly #options: RowsOptions;
   readonly #sql: Statements;
-  /** The statements for writes that several changes share. */
-  readonly #sharedSql: Statements;
   readonly #selects: SharedStatements<string, Row | null>;
   readonly #updates: SharedStatements<Update, Replaced>;
 
@@ -102,7 +100,6 @@ export class Rows {
     this.#resource = parseResource(name).key === key ? name : key;
     this.#options = options;
     this.#sql = statementsFor(options.schema);
-    this.#sharedSql = statementsFor(options.schema, options.groupCommit.isGuarded);
     this.#selects = new SharedStatements({
       alone: (each) => this.#selectOne(each),
       // After a failure each key tries for itself, so that one broken connection fails no more loads than it must.
@@ -218,9 +215,10 @@ export class Rows {
   /** Returns an answer at the position of each stored update. A row that is locked, outdated or part of a refused statement has nothing. */
   async #updateMany(updates: readonly Update[]): Promise<WriteAnswer[]> {
     const sent = JSON.stringify(updates.map((update, place) => ({ place, ...update })));
+    const { updateMany } = this.#options.groupCommit.statements;
     const stored: WriteAnswer[] = [];
     try {
-      for (const row of await this.#query<Placed<WriteAnswer>>('write', this.#sharedSql.updateMany, [sent]))
+      for (const row of await this.#query<Placed<WriteAnswer>>('write', updateMany, [sent]))
         stored[Number(row.place)] = row;
       if (stored.length === 0) await this.#hasMetRule();
     } catch (error) {
@@ -231,16 +229,13 @@ export class Rows {
   }
 
   async #write(name: keyof Statements, values: unknown[], isGroup: boolean): Promise<WriteAnswer | null> {
-    const [answer] = await this.#query<WriteAnswer>(
-      'write',
-      (isGroup ? this.#sharedSql : this.#sql)[name],
-      values,
-    );
+    const statements = isGroup ? this.#options.groupCommit.statements : this.#sql;
+    const [answer] = await this.#query<WriteAnswer>('write', statements[name], values);
     if (answer === undefined && isGroup && (await this.#hasMetRule())) throw new GroupRefused();
     return answer ?? null;
   }
 
-  /** Whether a rule of the table explains why a shared write has taken no effect. */
+  /** Whether a rule of the table explains why a shared write has taken no effect. After a harmless change of the table, the look lets the next try succeed. */
   async #hasMetRule(): Promise<boolean> {
     const { groupCommit } = this.#options;
     if (groupCommit.isGuarded && groupCommit.isOn()) await groupCommit.look();

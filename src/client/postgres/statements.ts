@@ -7,7 +7,9 @@
 import { reachedSql } from './one-table.ts';
 import { tableNames } from './tables.ts';
 
-const msOf = (time: string): string => `round(extract(epoch FROM ${time}) * 1000)::text`;
+// PostgreSQL parses and plans each statement every time. A number in quotes takes the type that is needed, which spares it a search for casts.
+const secondsOf = (time: string): string => `date_part('epoch', ${time})`;
+const msOf = (time: string): string => `round(${secondsOf(time)} * '1000')::text`;
 const timeIn = (parameter: string): string => `${parameter}::text::timestamptz`;
 
 /** A larger document gains nothing from sharing a statement, and would hold the other documents up. */
@@ -17,7 +19,7 @@ export const MOST_SHARED_SIZE = 16 * 1_024;
  * What the store calls a row's version: the column, and then a hash of the content, since another program may update a row and
  * leave the column as it is. Unlike `xmin`, the hash also shows what a trigger has written in the store's own transaction.
  */
-const VERSION = `concat(version, '/', hashtextextended(data::text, 0), '/', ${msOf('alarm_at')})`;
+const VERSION = `concat(version, '/', hashtextextended(data::text, '0'), '/', ${secondsOf('alarm_at')})`;
 const ROW = `data::text AS json, ${VERSION} AS version, ${msOf('alarm_at')} AS alarm`;
 /** A trigger may store something else than what was sent. */
 const answerTo = (json: string): string =>
@@ -39,21 +41,19 @@ export type Statements = Readonly<
     | 'stayMissing'
     | 'listDue'
     | 'postpone'
-    | 'findTry'
-    | 'findRules',
+    | 'findTry',
     string
   >
 >;
 
 /**
- * Returns the statements for the tables in a schema. The first parameter of each, apart from `findRules`, is the resource.
+ * Returns the statements for the tables in a schema. The first parameter of each is the resource.
  *
- * @param isGuarded - whether the writes of documents take effect only while `findRules` finds nothing
+ * @param condition - SQL without which no write of a document takes effect
  */
-export function statementsFor(schema: string | undefined, isGuarded = false): Statements {
+export function statementsFor(schema: string | undefined, condition?: string): Statements {
   const { documents, fences } = tableNames(schema);
-  const findRules = rulesSql(documents);
-  const guard = isGuarded ? ` AND NOT EXISTS (${findRules})` : '';
+  const guard = condition === undefined ? '' : ` AND ${condition}`;
   const reached = `${reachedSql(documents)} AS reached`;
   const fence = `FROM ${fences} WHERE resource = $1 AND shard = $3 AND token = $4${guard}`;
   const isUnlocked = (lock: string): string =>
@@ -102,24 +102,5 @@ export function statementsFor(schema: string | undefined, isGuarded = false): St
       WHERE ${KEY} AND alarm_at <= least(now(), ${timeIn('$3')}) AND version <> $4 AND ${isUnlocked('NO KEY UPDATE')}
       RETURNING ${ROW}, ${msOf('due_at')} AS due, alarm_tries::text AS tries`,
     findTry: `SELECT ${ROW}, alarm_tries::text AS tries FROM ${documents} WHERE ${KEY} AND version = $3`,
-    findRules,
   };
-}
-
-/**
- * Finds a row if anything judges or watches the table's writes. Every shared write plans this, so it avoids the catalog's views.
- *
- * A foreign key is a trigger too, and a generated column can refuse a document by its type or by `NOT NULL`. The table may have
- * been replaced by one with partitions, which have rules of their own. A slot of `pgoutput` sees only what is published.
- */
-function rulesSql(documents: string): string {
-  const oid = `'${documents}'::regclass`;
-  const has = (rows: string): string => `(SELECT true FROM ${rows} LIMIT 1)`;
-  return `SELECT FROM pg_class AS part
-    WHERE oid = ANY (ARRAY(SELECT relid::oid FROM pg_partition_tree(${oid})) || ${oid}::oid)
-      AND (relrowsecurity OR relhasrules OR relchecks > 0 OR ${has('pg_trigger WHERE tgrelid = part.oid')}
-        OR ${has(`pg_attribute WHERE attrelid = part.oid AND attgenerated <> '' AND NOT attisdropped`)}
-        OR ${has('pg_index WHERE indrelid = part.oid AND (indisunique OR indisexclusion) AND NOT indisprimary')}
-        OR ${has('pg_publication, pg_get_publication_tables(pubname::text) WHERE relid = part.oid')}
-        OR ${has(`pg_get_replication_slots() WHERE plugin <> 'pgoutput' AND datoid = (SELECT oid FROM pg_database WHERE datname = current_database())`)})`;
 }

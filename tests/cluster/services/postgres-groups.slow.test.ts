@@ -236,18 +236,69 @@ describe('a table with a rule of the program', () => {
     expect(await outcomesOf(calls)).toEqual([0, 1, expect.stringContaining('check constraint'), 2]);
   });
 
-  it.for([
+  const RULES = [
     CHECK,
+    'ALTER TABLE evenkeel_documents ADD CHECK (true)',
+    'CREATE RULE r AS ON DELETE TO evenkeel_documents DO ALSO NOTIFY gone',
     `CREATE UNIQUE INDEX ON evenkeel_documents ((data->>'mail'))`,
     `ALTER TABLE evenkeel_documents ADD items text GENERATED ALWAYS AS (data->>'items') STORED NOT NULL`,
-    'ALTER TABLE evenkeel_documents ENABLE ROW LEVEL SECURITY',
     'CREATE PUBLICATION capture FOR TABLE evenkeel_documents',
     'CREATE PUBLICATION capture FOR ALL TABLES',
     'CREATE TRIGGER t BEFORE UPDATE ON evenkeel_documents FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger()',
     'CREATE TABLE notes (resource text, key text, FOREIGN KEY (resource, key) REFERENCES evenkeel_documents)',
-  ])('gets no group commit: %s', async (sql, context) => {
+  ];
+
+  it.for(RULES)('gets no group commit: %s', async (sql, context) => {
     const carts = await startWith(context, sql);
     expect([await countStatements(carts), carts.warnings]).toEqual([10, []]);
+  });
+
+  /** Returns how many writes of ten changes of one key take effect. */
+  async function countWrites(carts: Carts) {
+    let writes = 0;
+    carts.intercept = async (sql, send) => {
+      const result = await send();
+      if (sql.startsWith('UPDATE')) writes += result.rows.length;
+      return result;
+    };
+    await Promise.all(range(10).map((n) => carts.add('k', n)));
+    return writes;
+  }
+
+  it.for(RULES)('gets no shared write from the moment of: %s', async (sql, context) => {
+    const { carts, pool } = await start(context);
+    await carts.add('k', 'old');
+    await pool.query(sql);
+    expect(await countWrites(carts)).toBe(10);
+  });
+
+  it('gets no shared write once one of its partitions has the rule', async (context) => {
+    const { pool } = await database(context);
+    await createTables(pool);
+    await pool.query(
+      `ALTER TABLE evenkeel_documents RENAME TO part;
+      CREATE TABLE evenkeel_documents (LIKE part INCLUDING ALL) PARTITION BY LIST (resource);
+      ALTER TABLE evenkeel_documents ATTACH PARTITION part DEFAULT`,
+    );
+    const carts = await startCarts(pool);
+    await carts.add('k', 'old');
+    expect(await countWrites(carts)).toBeLessThan(10);
+    await pool.query(CHECK.replace('evenkeel_documents', 'part'));
+    expect(await countWrites(carts)).toBe(10);
+  });
+
+  it.for([
+    `CREATE INDEX ON evenkeel_documents ((data->>'mail'))`,
+    'CREATE TABLE other (); CREATE PUBLICATION capture FOR TABLE other',
+    'ALTER TABLE evenkeel_documents ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON evenkeel_documents USING (false)',
+  ])('goes on sharing writes, which search for no rule, after: %s', async (sql, context) => {
+    const { carts, pool } = await start(context);
+    await carts.add('k', 'old');
+    await pool.query(sql);
+    expect(await countWrites(carts)).toBeLessThan(10);
+    carts.intercept = (sent, send) => (expect(sent).not.toContain('pg_trigger'), send());
+    await Promise.all(range(10).map((n) => carts.add('k', n)));
+    expect((await carts.stored()).k).toHaveLength(21);
   });
 
   it.for([undefined, true])(

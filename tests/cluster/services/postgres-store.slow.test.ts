@@ -305,7 +305,7 @@ describe('an alarm', () => {
       SELECT 'carts', n, '{}', now() + n * interval '1 hour' FROM generate_series(1, 50000) n; ANALYZE`);
     let search: [string, unknown[]] | undefined;
     const query = (sql: string, values: unknown[]) => {
-      if (sql.includes('ORDER BY')) search = [sql, values];
+      if (sql.includes('ORDER BY alarm_at')) search = [sql, values];
       return pool.query(sql, values);
     };
     await startCarts({ query } as pg.Pool, ring);

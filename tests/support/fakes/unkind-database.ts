@@ -64,8 +64,6 @@ export class UnkindDatabase {
     const isCurrent = row !== undefined && row.version === rest[0] && !this.locked.has(key);
     const isFenced = row === undefined && this.#tokens.get(rest[0]) === rest[1];
     switch (name) {
-      case 'findRules':
-        return [];
       case 'select':
         return [{ json: null, ...row, reached }];
       case 'selectMany':

@@ -67,7 +67,7 @@ export async function startCarts(
       const own = {
         options: pool.options,
         query: (sql, values) =>
-          typeof values?.[1] === 'string' && !sql.includes('ORDER BY')
+          typeof values?.[1] === 'string' && !sql.includes('ORDER BY alarm_at')
             ? service.intercept(sql, () => pool.query(sql, values), values[1])
             : pool.query(sql, values),
       };
