@@ -46,6 +46,11 @@ export class Connections implements Pool {
     this.#writes = inSeries(new Semaphore(size - 1), this.#all);
   }
 
+  /** How many writes may still run on the server, although the pool has given them up. */
+  get abandoned(): number {
+    return this.#abandoned.length;
+  }
+
   /** Runs a statement that has nothing to commit. */
   async query(sql: string, values?: unknown[]): Promise<Result> {
     const leave = await this.#enter(this.#all);

@@ -202,7 +202,8 @@ export class Rows {
   /** Only a few statements may wait for a lock, so that locked rows leave the pool to other keys. The others skip a locked row. */
   async #alone(name: 'update' | 'delete', values: unknown[], isGroup: boolean): Promise<Replaced> {
     const { lockWaits } = this.#options;
-    if (lockWaits.count >= MOST_LOCK_WAITS)
+    // Without a `statement_timeout`, a write that the pool has given up goes on waiting for its lock.
+    if (lockWaits.count + this.#connections.abandoned >= MOST_LOCK_WAITS)
       return (await this.#write(`${name}Unlocked`, values, isGroup)) ?? 'skipped';
     lockWaits.count++;
     try {

@@ -124,7 +124,7 @@ export async function checkTables(
   if (timeout === '0' && Boolean(fieldOf(fieldOf(pool, 'options'), 'query_timeout')))
     reports.warn(
       'no_statement_timeout',
-      'the pool has a query_timeout, but PostgreSQL has no statement_timeout. A statement that waits for a lock then goes on after the pool has given it up, and such statements can hold up all writes: set a statement_timeout below the query_timeout',
+      'the pool has a query_timeout, but PostgreSQL has no statement_timeout. While the table is locked, as by a migration, reads then go on waiting after the pool has given them up, and can use up the connections of the database: set a statement_timeout below the query_timeout',
     );
 }
 

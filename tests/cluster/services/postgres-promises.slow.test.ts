@@ -78,6 +78,18 @@ describe('a key that may mean different rows', () => {
     for (const key of ['other', 'k']) await expect(carts.read(key)).rejects.toMatchObject(refusal);
   });
 
+  it('gets no shared write once row-level security applies', async (context) => {
+    const { pool } = await database(context);
+    await createTables(pool);
+    await pool.query(`CREATE ROLE writer LOGIN; GRANT ALL ON ALL TABLES IN SCHEMA public TO writer;
+      CREATE POLICY few ON evenkeel_documents USING (true) WITH CHECK (json_array_length(data->'items') < 100)`);
+    const carts = await startCarts(poolWith(pool, { user: 'writer' }));
+    await carts.add('k', 'tea');
+    await pool.query(SECURE);
+    const calls = [0, 100, 2].map((n) => carts.change('k', (cart) => void (cart.items = range(n))));
+    expect((await Promise.allSettled(calls))[1]).toMatchObject({ status: 'rejected' });
+  });
+
   it('is refused behind a view', async (context) => {
     const { pool } = await database(context);
     await createTables(pool);
@@ -150,6 +162,19 @@ it('a new document that breaks a unique index gets the error of the database', a
   await pool.query(`CREATE UNIQUE INDEX ON evenkeel_documents ((data->>'items'))`);
   await carts.add('ann', 'tea');
   await expect(carts.add('bob', 'tea')).rejects.toMatchObject({ code: '23505' });
+});
+
+it('locked rows leave the pool to other keys without a statement_timeout', async (context) => {
+  const { pool } = await database(context);
+  await createTables(pool);
+  const carts = await startCarts(poolWith(pool, { query_timeout: 1_000 }), { waitMs: 1_000 });
+  const keys = ['a', 'b', 'c', 'd'];
+  for (const key of keys) await carts.add(key, 0);
+  const other = await pool.connect();
+  onTestFinished(() => other.release(true));
+  await other.query('BEGIN; SELECT FROM evenkeel_documents FOR UPDATE');
+  for (const key of keys) await expect(carts.add(key, 1)).rejects.toThrow();
+  expect((await pool.query('SELECT FROM pg_locks WHERE NOT granted')).rowCount).toBeLessThanOrEqual(2);
 });
 
 it('commits that wait for a standby take no more connections than the pool has', async (context) => {
