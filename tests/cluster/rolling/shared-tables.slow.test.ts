@@ -129,7 +129,8 @@ describe.skipIf(release.isMissing)(`the stores of ${release.title} and of this r
     load.isOn = false;
     await callers;
     const found = await stored(pool);
+    const sorted = (items: unknown[]) => items.map(String).sort();
     for (const key of KEYS)
-      expect(found[key]!.toSorted()).toEqual([...acknowledged[key]!, 'rung', 'rung'].toSorted());
+      expect(sorted(found[key]!)).toEqual(sorted([...acknowledged[key]!, 'rung', 'rung']));
   });
 });
