@@ -1,5 +1,6 @@
 import { Backoff } from '../../platform/backoff.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
+import type { WatchedAssignment } from '../../protocol/index.ts';
 import { reportedErrorOf } from '../session/unserved-report.ts';
 import type { UnservedShard } from '../session/unserved-report.ts';
 import { KeptKeys } from './keys/kept-keys.ts';
@@ -46,8 +47,8 @@ export class ShardRunner<Name extends string, State> {
    */
   #saver: Ownership<Name, State> | null = null;
   readonly #kept: KeptKeys;
-  /** The epoch at which the worker last had the right to save the shard. */
-  #rightEpoch: number | null = null;
+  /** The epoch of the last row that named this worker as the leader. */
+  #ledEpoch: number | null = null;
   #lastEpoch: number | null = null;
   #isQueued = false;
   #failures = 0;
@@ -192,13 +193,13 @@ export class ShardRunner<Name extends string, State> {
   }
 
   /**
-   * Notes that the worker leads the shard and may save it, and decides about the keys that it has kept. Nobody else has had the
-   * shard if its epoch is the same. A fence opens an epoch too, but only on a shard that this worker has confirmed.
+   * Takes a row that names this worker as the leader, and decides about the keys that it has kept. Nobody else has had the shard if
+   * its epoch is the same. A fence opens an epoch too, but only on a shard whose row this worker has seen, and confirmed.
    */
-  noteRight(epoch: number, isFenced: boolean): void {
-    if (this.#kept.isPaused && (isFenced || epoch === this.#rightEpoch)) this.#kept.resume();
-    else if (this.#kept.isPaused) this.giveUpKeys();
-    this.#rightEpoch = epoch;
+  noteLed({ epoch, state }: Pick<WatchedAssignment, 'epoch' | 'state'>, maySave: boolean): void {
+    if (this.#kept.isPaused && state !== 'draining' && epoch !== this.#ledEpoch) this.giveUpKeys();
+    this.#ledEpoch = epoch;
+    if (this.#kept.isPaused && maySave) this.#kept.resume();
   }
 
   /** Forgets the kept keys, because another worker has had the shard, or this one has stopped. */
@@ -225,7 +226,7 @@ export class ShardRunner<Name extends string, State> {
     this.#hasWorked = this.hasWorked;
     this.#epoch = epoch;
     this.#lastEpoch = epoch ?? this.#lastEpoch;
-    this.#rightEpoch = epoch ?? this.#rightEpoch;
+    this.#ledEpoch = epoch ?? this.#ledEpoch;
     this.#sinceMs = this.#host.clock.now();
     this.#isFailing = null;
     // The failures are reset, so that a shard which returns and fails again is reported as quickly as the

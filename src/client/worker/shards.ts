@@ -359,7 +359,7 @@ export class WorkerShards<Name extends string, State> {
   /** Starts the handlers of a shard that this worker leads, or ends them gracefully if the shard is not active. */
   #serveIfActive(id: string, row: WatchedAssignment, table: Table<Name, State>): void {
     const runner = this.#runners.get(id);
-    runner?.noteRight(row.epoch, row.state === 'draining');
+    runner?.noteLed(row, true);
     // A closing worker takes on no new ownership, but goes on with one that it has served before, and with a
     // shard whose move was called off for its saves.
     const isKept = runner !== undefined && (runner.hasServed(row.epoch) || runner.pendingSaves !== null);
@@ -385,6 +385,7 @@ export class WorkerShards<Name extends string, State> {
     else runner?.interrupt();
     const leader = this.#options.client.view.assignments.get(id)?.leader;
     if (this.#permission !== 'outdated' && leader !== this.#options.id) runner?.giveUpKeys();
+    if (led !== undefined) runner?.noteLed(led, false);
   }
 
   /** Queues what the cluster waits to hear about a shard that this worker leads. */

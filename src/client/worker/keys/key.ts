@@ -127,6 +127,11 @@ export class Key<Value = unknown> {
     return this.#phase === 'unloading';
   }
 
+  /** Whether a listener to the value's signal may have freed the value. */
+  get mayBeFreed(): boolean {
+    return this.#valueSignal?.wasHeard === true;
+  }
+
   get isGone(): boolean {
     return this.#phase === 'gone';
   }

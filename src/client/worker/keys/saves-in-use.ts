@@ -33,6 +33,8 @@ export class SavesInUse implements Changes {
   /** How long a call may stall, ms. Slow looks like hung, so it doubles with each call that is given up. */
   #patienceMs = PATIENCE_MS;
   #isStopped = false;
+  /** Whether a failed save still keeps its slot in the queue. */
+  #keepsSlot = false;
 
   constructor(key: Subject, options: Options) {
     this.#key = key;
@@ -46,19 +48,20 @@ export class SavesInUse implements Changes {
 
   noteUse(): null {
     this.#isStopped = false;
-    if (!this.#isChanged) this.#timer.set(() => this.saveSoon(), saveAfterMs(this.#key.name));
+    if (!this.#timer.isSet) this.#timer.set(() => this.saveSoon(), saveAfterMs(this.#key.name));
     this.#isChanged = true;
     return null;
   }
 
   saveSoon(): void {
-    if (!this.#isChanged || this.#isStopped) return;
+    if (!this.#isChanged || this.#isStopped || this.#keepsSlot) return;
     this.#timer.set(() => this.saveSoon(), RETRY.restMs);
     if (this.#open === null && !this.#key.isUnloading) this.#options.tools.queue?.enter(this.#save);
   }
 
   stop(): void {
     this.#isStopped = true;
+    this.#keepsSlot = false;
     this.#timer.clear();
     if (this.#open === null) this.#options.tools.queue?.forget(this.#save);
   }
@@ -127,7 +130,9 @@ export class SavesInUse implements Changes {
     if (this.#isStopped) return queue?.forget(this.#save);
     queue?.noteFailure(this.#save, call.beganAtMs);
     // The slot is kept for a moment. Otherwise a store that refuses at once would get all waiting saves together.
+    this.#keepsSlot = true;
     this.#timer.set(() => {
+      this.#keepsSlot = false;
       queue?.leave(this.#save);
       this.#timer.set(() => this.saveSoon(), RETRY.restMs);
     }, RETRY.slotMs);

@@ -277,7 +277,8 @@ export class ShardKeys<Value> implements KeyHome<Value> {
     const isDistrusted = this.#distrusted.has(key);
     const isOverdue = this.#isOpen && this.tools.clock.now() - key.failure!.sinceMs >= this.#releaseMs;
     // A value that was only reloaded as a precaution is served again, in preference to losing it.
-    if (isOverdue && !isDistrusted) key.isStale = false;
+    if (isOverdue && !isDistrusted) key.isStale = key.mayBeFreed;
+    if (isOverdue && key.mayBeFreed) key.failWaiters();
     if (!this.#isOpen && this.holder.scope === undefined) {
       // Without a worker nothing would ever end the retries, so `close` rejects.
       this.#closing?.reject(cause);

@@ -13,6 +13,12 @@ function hold({ workers: [worker] }: KeyedService, key: string) {
   held.catch(() => {});
 }
 
+async function loseNodesFor({ world }: KeyedService, awayMs: number) {
+  for (const { process } of world.nodes) process.stall();
+  await world.advance(awayMs);
+  for (const { process } of world.nodes) process.resume(true);
+}
+
 /** Advances the time, and fails as soon as the store lacks a change that is older than 31 s. */
 async function expectTimelySaves({ world, acknowledged, stored }: KeyedService, seconds: number) {
   const history: Map<string, number>[] = [];
@@ -38,19 +44,13 @@ describe.each(['save', 'unload'] as const)('with %s', (saves) => {
     return service;
   }
 
-  async function loseNodes({ world }: KeyedService, awayMs: number) {
-    for (const { process } of world.nodes) process.stall();
-    await world.advance(awayMs);
-    for (const { process } of world.nodes) process.resume(true);
-  }
-
   it.each([
     [1, 6_000],
     [1, 120_000],
     [2, 6_000],
   ])('%i workers lose nothing if the nodes are away for %i ms', async (workers, awayMs) => {
     const service = await withBacklog(workers);
-    await loseNodes(service, awayMs);
+    await loseNodesFor(service, awayMs);
     expect(service.stored.size).toBeLessThan(100 * workers);
     await service.untilShares(Array(workers).fill(8 / workers));
     const counts = await service.world.outcome(Promise.all(service.keys.map((key) => service.add(key))));
@@ -63,9 +63,9 @@ describe.each(['save', 'unload'] as const)('with %s', (saves) => {
 
   it('a worker saves what it has kept although nobody asks for it, also after two outages', async () => {
     const service = await withBacklog();
-    await loseNodes(service, 6_000);
+    await loseNodesFor(service, 6_000);
     await service.untilShares([8]);
-    await loseNodes(service, 6_000);
+    await loseNodesFor(service, 6_000);
     await service.world.advance(20_000);
     expect([service.stored.size, await service.check('workers')]).toEqual([200, undefined]);
   });
@@ -82,7 +82,7 @@ describe.each(['save', 'unload'] as const)('with %s', (saves) => {
   it('a worker that stops during an outage saves once the nodes are back', async () => {
     const service = await withBacklog();
     service.clock.setTimeout(() => void service.workers[0]!.close(), 5_000);
-    await loseNodes(service, 8_000);
+    await loseNodesFor(service, 8_000);
     expect(await service.world.outcome(service.workers[0]!.stopped)).toBeNull();
     expect(service.stored.size).toBe(200);
   });
@@ -91,7 +91,7 @@ describe.each(['save', 'unload'] as const)('with %s', (saves) => {
     const service = await withBacklog(2);
     await service.world.call('broker.drain', { id: 'w1' });
     await service.world.advance(500);
-    await loseNodes(service, 6_000);
+    await loseNodesFor(service, 6_000);
     await service.untilShares([0, 8]);
     expect(await service.countLost()).toBe(0);
   });
@@ -205,4 +205,33 @@ it('unload waits for a request that changes the value after its use', async () =
   expect(service.loads.length).toBeGreaterThan(2);
   await service.world.outcome(worker.close());
   expect(service.stored.get('k0')).toBe(601);
+});
+
+it('a held value is saved again after its move was called off', async () => {
+  const service = await KeyedService.start({ keys: 1, workers: 2, saves: 'save' });
+  const owner = service.workers.find((worker) => worker.owns('jobs', 'k0') !== null)!;
+  const id = `w${service.workers.indexOf(owner) + 1}`;
+  service.trouble = () => 'refuses';
+  await service.world.call('broker.drain', { id });
+  await service.world.advance(15_000);
+  await service.world.call('broker.undrain', { id });
+  owner.run('jobs', 'k0', ({ state }) => state.use('k0', () => new Promise(() => {}))).catch(() => {});
+  await service.world.advance(1_000);
+  service.trouble = () => null;
+  await service.world.advance(26_000);
+  expect(service.stored.get('k0')).toBe(1);
+});
+
+it('a kept value that its signal has freed is saved, and never served', async () => {
+  const load = (_key: string, { signal }: { signal: AbortSignal }) => {
+    signal.addEventListener('abort', () => {});
+    return { count: 0 };
+  };
+  const service = await KeyedService.start({ keys: 1, more: { load } });
+  service.trouble = () => 'refuses';
+  await loseNodesFor(service, 6_000);
+  await service.world.advance(20_000);
+  await expect(service.world.outcome(service.add('k0'))).rejects.toMatchObject({ code: 'deadline_exceeded' });
+  service.trouble = () => null;
+  expect(await service.countLost()).toBe(0);
 });
