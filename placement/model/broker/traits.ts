@@ -6,6 +6,7 @@ const LABELS = {
   release: 'evenkeel/release',
   handOverMs: 'evenkeel/hand-over-ms',
   prepareMs: 'evenkeel/prepare-ms',
+  hopKey: 'evenkeel/hop-key',
 } as const;
 
 /** The longest time that a worker may take to prepare, to finish its requests, or to save, ms. */
@@ -21,6 +22,8 @@ export interface Traits {
   readonly handOverMs?: number | undefined;
   /** How long the worker may take to prepare for a shard while the old owner still serves, ms. */
   readonly prepareMs?: number | undefined;
+  /** The public key with which other workers check the requests that this one passes on. */
+  readonly hopKey?: string | undefined;
 }
 
 type Labelled = Pick<Broker, 'labels'> | undefined;
@@ -36,6 +39,10 @@ export function traitLabels(traits: Traits): Record<string, string> {
 /** Returns the release that a worker runs. All workers that name no release share the empty release. */
 export function releaseOf(worker: Labelled): string {
   return worker?.labels?.[LABELS.release] ?? '';
+}
+
+export function hopKeyOf(worker: Labelled): string | undefined {
+  return worker?.labels?.[LABELS.hopKey];
 }
 
 /** How long a hand-over to this broker waits for it to prepare, ms; 0 if it does not prepare. */

@@ -1,7 +1,8 @@
 import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import type { Writable } from 'node:stream';
+import { EvenkeelError } from '../../errors.ts';
 import { fieldOf } from '../../platform/thrown.ts';
-import { chooseEncoder } from './parsed-body.ts';
+import { bodyAsSent, headerLines, MAX_RECORDED_BYTES, valuesByName } from './as-sent.ts';
 
 /** The body of a request, which may be sent to several owners in turn until one accepts it. */
 export interface Body {
@@ -32,33 +33,59 @@ export const NO_BODY: Body = {
 };
 
 /**
- * Wraps the body of a request for forwarding, whether or not a framework has already read it.
- * @param parsed The framework's parsed body, if it is not at `request.body`.
- * @throws {EvenkeelError} `invalid_argument` if the body has been read, and cannot be sent again
+ * Wraps the body of a request for forwarding, whether or not a framework has already read it. What a framework
+ * has made of the body is never sent, since the owner's middleware would change that a second time.
+ *
+ * @param given The option `body`.
+ * @throws {EvenkeelError} `invalid_argument` if the body has been read, and its bytes are not at hand
  */
-export function wrapBody(request: IncomingMessage, parsed: unknown, maxKeptBytes: number): Body {
-  const { headers } = request;
+export function wrapBody(
+  request: IncomingMessage,
+  {
+    given,
+    maxKeptBytes,
+    isHop,
+  }: { readonly given: unknown; readonly maxKeptBytes: number; readonly isHop: boolean },
+): Body {
   if (!hasBody(request)) return NO_BODY;
-  if (!request.readableDidRead) return new StreamedBody(request, maxKeptBytes);
-  const encode = chooseEncoder(parsed === undefined ? fieldOf(request, 'body') : parsed, headers);
-  const isBytes = ArrayBuffer.isView(parsed ?? fieldOf(request, 'body'));
-  let bytes: Uint8Array | undefined;
+  // A hop is never passed on, so its bytes are not needed.
+  if (!request.readableDidRead || isHop) return new StreamedBody(request, maxKeptBytes);
+  const chunks = bodyAsSent(request);
+  if (chunks !== null)
+    return {
+      ...NO_BODY,
+      describe: (sent) => frame(request, sent),
+      sendTo: (owner) => owner.end(Buffer.concat(chunks)),
+    };
+  if (given instanceof Uint8Array) return givenBody(request, given);
+  const message =
+    `handle: the body of the request has been read, and a worker keeps only whole bodies of HTTP/1 up to ${MAX_RECORDED_BYTES} bytes: ` +
+    'pass the bytes that the caller sent as the option body, or call handle before the parser';
+  throw new EvenkeelError('invalid_argument', message);
+}
+
+function givenBody({ headers }: IncomingMessage, bytes: Uint8Array): Body {
   return {
     ...NO_BODY,
     describe(sent) {
-      bytes ??= encode();
       sent['content-length'] = bytes.length;
-      // A framework's parser may have decompressed the body and decoded its text, so the headers are adjusted
-      // to the bytes that are sent.
+      // A framework's parser may have decompressed the body.
       const isGzip = bytes[0] === 0x1f && bytes[1] === 0x8b;
       const length = headers['content-length'];
-      const isAsSent = isBytes && (length === undefined ? isGzip : bytes.length === Number(length));
-      if (!isAsSent) delete sent['content-encoding'];
-      if (!isBytes && headers['content-type'] !== undefined)
-        sent['content-type'] = headers['content-type'].replace(/charset=[^;]*/i, 'charset=utf-8');
+      if (length === undefined ? !isGzip : bytes.length !== Number(length)) delete sent['content-encoding'];
     },
     sendTo: (owner) => owner.end(bytes),
   };
+}
+
+/**
+ * Sets the length or chunked encoding again. The caller's `Connection` header may have had them stripped,
+ * but the owner must see where the body ends.
+ */
+function frame(request: IncomingMessage, sent: OutgoingHttpHeaders): void {
+  const [length] = valuesByName(headerLines(request))['content-length'] ?? [];
+  if (length === undefined) sent['transfer-encoding'] = 'chunked';
+  else sent['content-length'] = length;
 }
 
 function hasBody(request: IncomingMessage): boolean {
@@ -92,14 +119,8 @@ class StreamedBody implements Body {
     return this.#kept !== null;
   }
 
-  /**
-   * Sets the length or chunked encoding again. The caller's `Connection` header may have had them stripped,
-   * but the owner must see where the body ends.
-   */
   describe(headers: OutgoingHttpHeaders): void {
-    const length = this.#request.headers['content-length'];
-    if (length === undefined) headers['transfer-encoding'] = 'chunked';
-    else headers['content-length'] = length;
+    frame(this.#request, headers);
   }
 
   sendTo(owner: Writable): void {

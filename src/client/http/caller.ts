@@ -2,6 +2,7 @@ import { STATUS_CODES, type IncomingMessage, type OutgoingHttpHeaders, type Serv
 import type { Socket } from 'node:net';
 import type { Duplex, Writable } from 'node:stream';
 import { NO_BODY, type Body } from './body.ts';
+import { connectionOf } from './caller-claim.ts';
 
 /** The sender of a request or of an upgrade, and the way to answer it. */
 export interface Caller {
@@ -23,7 +24,7 @@ export interface Caller {
 /** Node takes the socket from a request whose route stops reading it, although its type does not say so. */
 export function socketOf(request: IncomingMessage, response: ServerResponse): Socket | null {
   const { socket }: { socket: Socket | null } = request;
-  return socket ?? response.socket;
+  return socket === null ? response.socket : connectionOf(socket);
 }
 
 export function callerOfRequest(request: IncomingMessage, response: ServerResponse, body: Body): Caller {

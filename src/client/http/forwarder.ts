@@ -45,6 +45,7 @@ interface Forwarding extends Pick<UpgradeOptions, 'idempotent' | 'agent'> {
 export class Forwarder {
   readonly #host: SendHost;
   readonly #onHopFailed: ForwarderOptions['onHopFailed'];
+  readonly #resources: readonly string[];
   readonly #isSelf: (target: Target) => boolean;
   readonly #agents = { 'http:': new Agent(AGENT_OPTIONS), 'https:': new TlsAgent(AGENT_OPTIONS) };
   readonly #hops = new Map<Hop, { readonly resource: string; readonly target: Target }>();
@@ -57,6 +58,7 @@ export class Forwarder {
 
   constructor(options: ForwarderOptions) {
     this.#onHopFailed = options.onHopFailed;
+    this.#resources = options.resources;
     this.#isSelf = ({ leader, address }) => leader === options.id && address === options.address;
     const listeners = new Set<() => void>();
     const watch = new RouteWatch({
@@ -104,7 +106,8 @@ export class Forwarder {
         throw new EvenkeelError('unavailable', 'the shard has not started');
       const origin = this.#originOf(target);
       const agent = forwarding.agent ?? this.#agents[origin.protocol];
-      const hop = new Hop(caller, { origin, agent, clock, idempotent, waitMs: endMs - clock.now() });
+      const hopKey = this.#host.watch.routes.hopKeyOf(target);
+      const hop = new Hop(caller, { origin, hopKey, agent, clock, idempotent, waitMs: endMs - clock.now() });
       this.#hops.set(hop, { resource, target });
       if (this.#isStopped) hop.endIfEndless();
       try {
@@ -129,6 +132,11 @@ export class Forwarder {
   workerStopped(): void {
     this.#isStopped = true;
     for (const hop of this.#hops.keys()) hop.endIfEndless();
+  }
+
+  /** Whether a worker of one of this worker's resources has registered the key. */
+  knows(hopKey: string): boolean {
+    return this.#host.watch.routes.hasHopKey(hopKey, this.#resources);
   }
 
   close(): void {

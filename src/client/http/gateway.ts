@@ -26,8 +26,10 @@ import {
 } from './caller.ts';
 import { Exchange } from './exchange.ts';
 import { Forwarder } from './forwarder.ts';
-import { HOP_HEADER, REFUSED_HEADER, waitOf } from './headers.ts';
+import { REFUSED_HEADER, waitOf } from './headers.ts';
+import { takeHop, type ReceivedHop } from './hop-proof.ts';
 import { DEFAULT_KEPT_BODY_BYTES, type HandleOptions } from './options.ts';
+import { receiveUpgrade } from './reception.ts';
 import { SILENT_MS } from './silence.ts';
 import { countSocketOutcome } from './socket-outcome.ts';
 import { parseOrigin } from './worker-address.ts';
@@ -48,6 +50,7 @@ interface Given<Name extends string, State, T> {
 
 interface Call<Name extends string, State, T> extends Omit<Given<Name, State, T>, 'work'> {
   readonly caller: Caller;
+  readonly hop: ReceivedHop | null;
   readonly work: ScopedWork<Name, State, T>;
 }
 
@@ -98,8 +101,13 @@ export class Gateway<Name extends string, State> {
   ): Promise<T | undefined> {
     const { connecting, monitor, keepsState } = this.#session;
     const { body, maxKeptBytes = DEFAULT_KEPT_BODY_BYTES } = options;
-    const caller = callerOfRequest(request, response, wrapBody(request, body, maxKeptBytes));
-    const isHop = HOP_HEADER in request.headers;
+    const hop = takeHop(request);
+    const isHop = hop !== null;
+    const caller = callerOfRequest(
+      request,
+      response,
+      wrapBody(request, { given: body, maxKeptBytes, isHop }),
+    );
     const respond: ScopedWork<Name, State, T> = (shard, running) => {
       const exchange = new Exchange(caller, response, {
         clock: connecting.clock,
@@ -121,7 +129,8 @@ export class Gateway<Name extends string, State> {
         return value;
       });
     };
-    const take = (): Promise<T | undefined> => this.#take({ resource, key, options, caller, work: respond });
+    const take = (): Promise<T | undefined> =>
+      this.#take({ resource, key, options, caller, hop, work: respond });
     if (this.#takesTurn.has(request)) return take();
     if (options.ordered === true) this.#takesTurn.add(request);
     // A new request belongs to no turn, but can inherit one's async context from a pooled connection's callback.
@@ -145,7 +154,13 @@ export class Gateway<Name extends string, State> {
       running.count('skipped');
       return value;
     };
-    return this.#take({ ...call, caller, work: accept });
+    receiveUpgrade(request);
+    return this.#take({ ...call, caller, hop: takeHop(request), work: accept });
+  }
+
+  /** Whether a worker of one of this worker's resources has registered the key. */
+  knows(hopKey: string): boolean {
+    return this.#forwarder?.knows(hopKey) === true;
   }
 
   /**
@@ -160,26 +175,20 @@ export class Gateway<Name extends string, State> {
   }
 
   async #take<T>(call: Call<Name, State, T>): Promise<T | undefined> {
-    const { resource, key, caller, options } = call;
+    const { resource, key, caller, hop, options } = call;
     const { clock } = this.#session.connecting;
-    const { headers } = caller.request;
-    const mark = headers[HOP_HEADER]?.toString();
-    if (mark !== undefined) {
-      this.#session.monitor.requests.hopReceived();
-      // The hop header is removed, so that work which copies its headers to another service does not pass it
-      // on.
-      delete headers[HOP_HEADER];
-    }
+    if (hop !== null) this.#session.monitor.requests.hopReceived();
     const { timeoutMs = deadlineFor(this.#session.failoverMs) } = options;
-    const endMs = clock.now() + (mark === undefined ? timeoutMs : Math.min(timeoutMs, waitOf(mark)));
+    const endMs = clock.now() + (hop === null ? timeoutMs : Math.min(timeoutMs, waitOf(hop.mark)));
     do {
-      const outcome = await this.#runHere(call, endMs);
+      const outcome = hop?.proof === 'invalid' ? null : await this.#runHere(call, endMs);
       if (outcome === 'busy') break;
       if (outcome !== null) return outcome.value;
-      if (mark !== undefined) {
+      if (hop !== null) {
         this.#session.monitor.requestRefused();
-        const owner = ownerHeaders(this.#session.ownerOf(resource, key));
-        answer(caller, 421, ANSWERS.notOwner, { ...owner, [REFUSED_HEADER]: mark });
+        // Only a worker learns who the owner is.
+        const owner = ownerHeaders(hop.proof === 'valid' ? this.#session.ownerOf(resource, key) : null);
+        answer(caller, 421, ANSWERS.notOwner, { ...owner, [REFUSED_HEADER]: hop.mark });
         return undefined;
       }
       if (await this.#passOn(call, endMs)) return undefined;

@@ -5,17 +5,22 @@ import type { Duplex } from 'node:stream';
 import { EvenkeelError } from '../../errors.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
-import { fieldOf } from '../../platform/thrown.ts';
 import { OWNER_HEADER, parseOwner } from '../owner.ts';
+import { lineAsSent } from './as-sent.ts';
+import { NO_BODY } from './body.ts';
+import { claimOf } from './caller-claim.ts';
 import { breakOff, hasLeft, onEnd, type Caller } from './caller.ts';
 import {
+  CALLER_HEADER,
   endToEnd,
   forwardedHeaders,
   HOP_HEADER,
   isEventStream,
   lengthLast,
   REFUSED_HEADER,
+  spelledAsSent,
 } from './headers.ts';
+import { prove } from './hop-proof.ts';
 import type { Origin } from './worker-address.ts';
 import { closeForRestart, FrameEnds, isWebSocket } from './web-socket.ts';
 
@@ -33,6 +38,8 @@ const REFUSAL_MS = 10_000;
 
 interface HopOptions {
   readonly origin: Origin;
+  /** The owner's public key. Without one, the owner takes this worker for a proxy. */
+  readonly hopKey?: string | undefined;
   readonly agent: Agent;
   readonly clock: Clock;
   readonly idempotent: boolean | undefined;
@@ -64,9 +71,13 @@ export class Hop {
     headers[HOP_HEADER] = this.#mark;
     body.describe(headers);
     if (upgrade !== null) Object.assign(headers, { connection: 'upgrade', upgrade: request.headers.upgrade });
-    // `originalUrl` comes first, since a framework's router may have stripped a prefix from `url`.
-    const original = fieldOf(request, 'originalUrl');
-    const path = typeof original === 'string' ? original : request.url;
+    const { method, url } = lineAsSent(request);
+    const proof = prove(
+      options.hopKey,
+      { mark: this.#mark, method, url },
+      claimOf(request, body !== NO_BODY),
+    );
+    if (proof !== undefined) headers[CALLER_HEADER] = proof;
     const { protocol, hostname, port, servername } = origin;
     const send = protocol === 'https:' ? httpsRequest : httpRequest;
     this.#owner = send({
@@ -75,9 +86,9 @@ export class Hop {
       port,
       servername,
       agent,
-      method: request.method,
-      path,
-      headers: lengthLast(headers),
+      method,
+      path: url,
+      headers: spelledAsSent(request, headers),
     });
   }
 

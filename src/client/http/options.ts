@@ -32,8 +32,8 @@ export interface UpgradeOptions extends RunOptions {
 /** The options of `handle`. */
 export interface HandleOptions extends UpgradeOptions {
   /**
-   * The parsed body, if a framework has already read the request: bytes, text, parsed JSON or a flat form.
-   * Default: `request.body`.
+   * The bytes that the caller sent, as a `Buffer`. They are needed only if a framework has read a body of HTTP/2,
+   * or one of more than 8 MiB. Any other value has no effect.
    */
   readonly body?: unknown;
   /**

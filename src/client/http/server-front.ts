@@ -7,6 +7,8 @@ import { EvenkeelError } from '../../errors.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { nextTurn } from '../../platform/slices.ts';
 import { sleep } from '../../platform/waits.ts';
+import { connectionOf } from './caller-claim.ts';
+import { receiveUpgrade } from './reception.ts';
 import { TracedEmit } from './traced-emit.ts';
 import { closeForRestart, isWebSocket } from './web-socket.ts';
 
@@ -88,6 +90,7 @@ export class ServerFront {
     (server as EventEmitter).emit = (event: string | symbol, ...args: unknown[]): boolean => {
       if (event === 'upgrade') {
         const [request, socket, head] = args as [IncomingMessage, Duplex, Buffer];
+        receiveUpgrade(request);
         traced.intercept(event, args, (deliver) => this.#take({ request, socket, head, deliver }));
       } else if (event === 'request' || (event === 'checkContinue' && this.route !== null)) {
         const [request, response] = args as [IncomingMessage, ServerResponse];
@@ -102,7 +105,7 @@ export class ServerFront {
   }
 
   #take(arrival: Arrival): void {
-    const { socket } = arrival.request;
+    const socket = connectionOf(arrival.request.socket);
     if (!this.#last.has(socket)) this.#forgetAtClose(socket);
     this.#last.set(socket, arrival);
     if (this.route === null) arrival.deliver();

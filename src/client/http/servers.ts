@@ -5,6 +5,7 @@ import { unawaited } from '../../platform/unawaited.ts';
 import { checkOptions } from '../connecting/option-checks.ts';
 import type { ServedShard } from '../worker/options.ts';
 import type { WorkerSession } from '../worker/session.ts';
+import { forgetBody } from './as-sent.ts';
 import { NO_BODY } from './body.ts';
 import { answer, ANSWERS, callerOfRequest, callerOfUpgrade } from './caller.ts';
 import { Gateway } from './gateway.ts';
@@ -16,6 +17,7 @@ import {
   type RequestShard,
   type ServeOptions,
 } from './options.ts';
+import { openReception } from './reception.ts';
 import { parseOrigin } from './worker-address.ts';
 import { ServerFront, type Arrival } from './server-front.ts';
 
@@ -30,6 +32,9 @@ export class Servers<Name extends string, State> {
 
   constructor(session: WorkerSession<Name, State>) {
     this.#session = session;
+    if (parseOrigin(session.options.address ?? '') === null) return;
+    const { clock } = session.connecting;
+    unawaited(session.stopped.then(openReception({ clock, knows: (key) => this.gateway.knows(key) })));
   }
 
   /** The gateway. It is created on first use, because it opens a watch of the routes. */
@@ -91,6 +96,7 @@ export class Servers<Name extends string, State> {
     }
     const { key, resource = served.resource } = route;
     if (key === null || key === undefined) return deliver();
+    forgetBody(request);
     const work = (shard: ServedShard<Name, State>): void => {
       Reflect.set(request, this.#shard, Object.assign(shard, { key }));
       deliver();

@@ -1,3 +1,4 @@
+import { hopKeyOf } from '../../../placement/model/broker/traits.ts';
 import { splitShard } from '../../../placement/model/fields/names.ts';
 import {
   diagnoseShard,
@@ -36,6 +37,7 @@ export interface Target {
 /** A broker as routes need it. All shards that the broker leads share one such object. */
 interface Leader extends Pick<Target, 'leader' | 'address' | 'addresses'>, ShardOwner {
   readonly isStopping: boolean;
+  readonly hopKey: string | undefined;
 }
 
 /**
@@ -91,6 +93,17 @@ export class Routes {
   /** Whether the target's worker has announced a stop. The cluster forgets that once the worker is down for its silence. */
   isStopping({ leader }: Target): boolean {
     return this.#brokers.get(leader)?.current?.isStopping === true;
+  }
+
+  hopKeyOf({ leader }: Target): string | undefined {
+    return this.#brokers.get(leader)?.current?.hopKey;
+  }
+
+  /** Whether a worker of one of these resources has registered the key. */
+  hasHopKey(hopKey: string, resources: readonly string[]): boolean {
+    return [...this.#brokers.values()].some(
+      ({ current }) => current?.hopKey === hopKey && resources.some((each) => current.resources?.has(each)),
+    );
   }
 
   /** Returns why the shard of a key is not being served normally, as far as the rows show, or `null`. */
@@ -228,6 +241,7 @@ function leaderOf(broker: WatchedBroker): Leader {
     address,
     addresses,
     isStopping: broker.shutdown !== undefined,
+    hopKey: hopKeyOf(broker),
     ...shardOwnerOf(broker),
   };
 }

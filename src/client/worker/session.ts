@@ -10,7 +10,8 @@ import { tooLate } from '../begun.ts';
 import { BrokerClient } from '../session/broker-client.ts';
 import { resolveConnecting, type Connecting } from '../connecting/connection-options.ts';
 import { checkOptions } from '../connecting/option-checks.ts';
-import { sharedAddress } from '../http/worker-address.ts';
+import { ownHopKey } from '../http/hop-keys.ts';
+import { parseOrigin, sharedAddress } from '../http/worker-address.ts';
 import type { Owner } from '../owner.ts';
 import { LEASE_RESERVE } from '../session/lease.ts';
 import { LoadReporter } from '../session/load-reporter.ts';
@@ -479,11 +480,16 @@ function buildRegistration<Name extends string, State>(
   const times = timesOf(options);
   const prepareMs = onPrepare && times.prepareMs;
   const handOverMs = onDeactivate ? times.releaseMs : options.handOverMs;
+  const hopKey = parseOrigin(address ?? '') === null ? undefined : ownHopKey();
   const named = resources.flatMap(({ key, shards }) => Object.entries(workerLabel(key, shards)));
   return {
     id,
     addresses: address === undefined ? {} : { [SERVICE_ADDRESS]: address },
-    labels: { ...labels, ...Object.fromEntries(named), ...traitLabels({ release, handOverMs, prepareMs }) },
+    labels: {
+      ...labels,
+      ...Object.fromEntries(named),
+      ...traitLabels({ release, handOverMs, prepareMs, hopKey }),
+    },
     ...(zone !== undefined && { zone }),
     ...(weight !== undefined && { weight }),
   };

@@ -7,6 +7,7 @@ import { json, text } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
+import { MAX_RECORDED_BYTES } from '../../../src/client/http/as-sent.ts';
 import { Latch } from '../../support/fakes/scripted-net.ts';
 import { until } from '../../support/processes/cluster.ts';
 import { startHttpService } from '../../support/worlds/http-service.ts';
@@ -29,7 +30,7 @@ describe('any worker', () => {
     expect([service.runs, connections]).toEqual([['w1', 'w1', 'w1', 'w1'], 1]);
   });
 
-  it('follows the rules for proxies in both directions', async () => {
+  it("shows the owner the caller's headers, and follows the rules for proxies in the answer", async () => {
     const { service, w2 } = await startHttpService();
     service.work = async ({ request, response }) => {
       const body = await text(request);
@@ -54,14 +55,7 @@ describe('any worker', () => {
     expect(JSON.parse(answer.body)).toEqual({
       line: 'DELETE //a/%2e%2e?b=c',
       body: 'GET /smuggled',
-      host: 'shop.example',
-      authorization: 'y',
-      connection: 'keep-alive',
-      'transfer-encoding': 'chunked',
-      forwarded: 'for=192.0.2.1, for=127.0.0.1;host="shop.example";proto=http',
-      'x-forwarded-for': '127.0.0.1',
-      'x-forwarded-proto': 'http',
-      via: '1.1 evenkeel',
+      ...headers,
     });
   });
 
@@ -119,7 +113,11 @@ describe('any worker', () => {
       response.end(JSON.stringify(Reflect.get(request, 'body')));
     expect((await w2.ask('{ "a": "é" }', { headers })).body).toBe('{"a":"é"}');
     service.before = ({ request }) => text(request);
-    for (const { ask } of [w1, w2]) expect((await ask('{}', { headers })).body).toBe('invalid_argument');
+    const long = 'x'.repeat(MAX_RECORDED_BYTES + 1);
+    for (const { ask } of [w1, w2]) expect((await ask(long)).body).toBe('invalid_argument');
+    service.options = { body: Buffer.from(long) };
+    service.work = async ({ request, response }) => response.end(request.headers['content-length']);
+    expect((await w2.ask(long)).body).toBe(String(long.length));
   });
 });
 

@@ -1,0 +1,111 @@
+// Sees each request of the process before any listener does. A program that calls `handle` has never given the
+// worker its server, and its middleware has run by then. So Node's diagnostics channels are the only place.
+import { subscribe } from 'node:diagnostics_channel';
+import type { EventEmitter } from 'node:events';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Clock } from '../../platform/clock.ts';
+import { unawaited } from '../../platform/unawaited.ts';
+import { sleep } from '../../platform/waits.ts';
+import { record } from './as-sent.ts';
+import { NO_BODY } from './body.ts';
+import { answer, ANSWERS, callerOfRequest } from './caller.ts';
+import { HOP_HEADER, REFUSED_HEADER } from './headers.ts';
+import { isTrusted, trust } from './hop-keys.ts';
+import { acceptProof, claimedSender } from './hop-proof.ts';
+
+/** How long a hop waits for the routes to show its sender, ms. A refusal would cost a long upload its only attempt. */
+const SENDER_WAIT_MS = 2_000;
+const RECHECK_MS = 20;
+
+/** A running worker of this process. */
+interface Witness {
+  readonly clock: Clock;
+  /** Whether a worker of one of its resources has registered this key. */
+  readonly knows: (key: string) => boolean;
+}
+
+interface RequestStart {
+  readonly request: IncomingMessage;
+  readonly response: ServerResponse;
+  readonly server: EventEmitter;
+}
+
+const witnesses = new Set<Witness>();
+let isSubscribed = false;
+
+/**
+ * Receives requests for a worker, and returns a function to call when it has stopped. The recording goes on
+ * then, since a stopped worker still passes requests on.
+ */
+export function openReception(witness: Witness): () => void {
+  if (!isSubscribed) {
+    subscribe('http.server.request.start', (message) => receiveRequest(message as RequestStart));
+    subscribe('net.server.socket', (message) =>
+      watchUpgrades((message as { socket: { server?: EventEmitter } }).socket.server),
+    );
+  }
+  isSubscribed = true;
+  witnesses.add(witness);
+  return () => void witnesses.delete(witness);
+}
+
+/** Restores the caller of an upgrade that is a proven hop. The gateway refuses one whose proof has failed. */
+export function receiveUpgrade(request: IncomingMessage): void {
+  const sender = claimedSender(request);
+  if (sender !== undefined && isFellow(sender)) acceptProof(request, true);
+}
+
+/** Node has no channel for upgrades. A server without a listener gets none, since that would change how it treats them. */
+function watchUpgrades(server: EventEmitter | undefined): void {
+  if (
+    server === undefined ||
+    server.listenerCount('upgrade') === 0 ||
+    server.listeners('upgrade')[0] === receiveUpgrade
+  )
+    return;
+  server.off('upgrade', receiveUpgrade).prependListener('upgrade', receiveUpgrade);
+}
+
+function receiveRequest(start: RequestStart): void {
+  const { request } = start;
+  record(request);
+  const sender = claimedSender(request);
+  if (sender === undefined || (isFellow(sender) && acceptProof(request, false))) return;
+  holdBack(start, (deliver) => unawaited(admitLate(start, sender, deliver)));
+}
+
+function isFellow(key: string): boolean {
+  return isTrusted(key) || ([...witnesses].some(({ knows }) => knows(key)) && trust(key));
+}
+
+/** Keeps the event that Node is about to emit for a request from the server's listeners. */
+function holdBack({ server, request }: RequestStart, onHeld: (deliver: () => void) => void): void {
+  const own = Object.getOwnPropertyDescriptor(server, 'emit');
+  const held = (event: string | symbol, ...args: unknown[]): boolean => {
+    putBack();
+    if (args[0] !== request) return server.emit(event, ...args);
+    onHeld(() => server.emit(event, ...args));
+    return true;
+  };
+  function putBack(): void {
+    if (own === undefined) Reflect.deleteProperty(server, 'emit');
+    else Object.defineProperty(server, 'emit', own);
+  }
+  server.emit = held;
+}
+
+/** Waits for the routes to show the sender of a hop, and refuses the hop if its proof still fails. */
+async function admitLate(
+  { request, response }: RequestStart,
+  sender: string,
+  deliver: () => void,
+): Promise<void> {
+  const [witness] = witnesses;
+  const endMs = (witness?.clock.now() ?? 0) + SENDER_WAIT_MS;
+  if (witness !== undefined)
+    while (!isFellow(sender) && witness.clock.now() < endMs) await sleep(witness.clock, RECHECK_MS);
+  if (request.destroyed) return;
+  if (acceptProof(request, false)) return deliver();
+  const refused = { [REFUSED_HEADER]: request.headers[HOP_HEADER] };
+  answer(callerOfRequest(request, response, NO_BODY), 421, ANSWERS.notOwner, refused);
+}
