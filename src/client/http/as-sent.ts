@@ -70,3 +70,10 @@ export function valuesByName(lines: readonly HeaderLine[]): Record<string, strin
   for (const [name, value] of lines) (values[name.toLowerCase()] ??= []).push(value);
   return values;
 }
+
+/** Lets the headers that the program has added so far count as the caller's, so that a hop carries them. */
+export function keepAddedHeaders(request: IncomingMessage): void {
+  const sent = valuesByName(headerLines(request));
+  for (const [name, values = []] of Object.entries(request.headers))
+    if (!(name in sent)) for (const value of [values].flat()) request.rawHeaders.push(name, value);
+}

@@ -205,6 +205,17 @@ it.each<[RequestOptions, string?]>([
   );
 });
 
+it('a header that the function key adds goes with the request', async () => {
+  const addresses = await start((worker, server) => {
+    server.on('request', ({ headers }, response) => response.end(headers['x-entry']));
+    worker.serve(server, {
+      resource: 'one',
+      key: ({ headers }) => ((headers['x-entry'] ??= worker.id), 'a'),
+    });
+  });
+  expect([(await ask(addresses[0])).body, (await ask(addresses[1])).body]).toEqual(['w1', 'w2']);
+});
+
 describe('what runs before handle changes a request once', () => {
   const inExpress: Mount = (worker, server) =>
     server.on(
