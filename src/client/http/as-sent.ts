@@ -1,79 +1,90 @@
-import type { IncomingMessage } from 'node:http';
+// Records a request as its caller has sent it, whatever middleware makes of it afterwards.
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import { fieldOf } from '../../platform/thrown.ts';
+import { KeptBytes } from './kept-bytes.ts';
 
 /** The longest body that is recorded. It is several times what the usual parsers accept by default. */
 export const MAX_RECORDED_BYTES = 8 * 1024 * 1024;
 
-/** A request as its caller has sent it, whatever middleware makes of it afterwards. */
 interface Recording {
   readonly method: string | undefined;
   readonly url: string | undefined;
-  /** The body so far, or `null` if it is not kept. */
-  chunks: Uint8Array[] | null;
+  /** The request's former `push`. */
+  readonly push: IncomingMessage['push'];
+  body: KeptBytes | null;
+  hasEnded: boolean;
 }
 
-const recordings = new WeakMap<IncomingMessage, Recording>();
+/** A property costs the garbage collector much less than an entry of a `WeakMap` for each request. */
+const RECORDING = Symbol('evenkeel recording');
+type Recorded = IncomingMessage & { [RECORDING]?: Recording };
 
 /** Begins to record a request. Call it before any listener of the server sees the request. */
-export function record(request: IncomingMessage): void {
-  const { method, url, headers } = request;
-  const length = Number(headers['content-length'] ?? 0);
-  const isKept = length > 0 ? length <= MAX_RECORDED_BYTES : headers['transfer-encoding'] !== undefined;
-  const recording: Recording = { method, url, chunks: isKept ? [] : null };
-  recordings.set(request, recording);
-  if (!isKept) return;
-  // Node's parser hands the body over through `push`, so the stream flows just as it would otherwise.
-  const push = request.push.bind(request);
-  let roomBytes = MAX_RECORDED_BYTES;
-  request.push = (chunk: Uint8Array | null, encoding?: BufferEncoding): boolean => {
-    roomBytes -= chunk?.length ?? 0;
-    if (roomBytes < 0) recording.chunks = null;
-    if (chunk !== null) recording.chunks?.push(chunk);
-    return push(chunk, encoding);
-  };
+export function record(request: Recorded, response: ServerResponse): void {
+  // oxlint-disable-next-line typescript/unbound-method -- It is called on the same request.
+  const { method, url, push } = request;
+  const isTooLong = Number(request.headers['content-length']) > MAX_RECORDED_BYTES;
+  const body = hasBody(request) ? new KeptBytes(isTooLong ? 0 : MAX_RECORDED_BYTES) : null;
+  request[RECORDING] = { method, url, push, body, hasEnded: false };
+  if (body === null) return;
+  // Node hands the body over through `push`, so the stream flows just as it would otherwise.
+  request.push = recordChunk;
+  response.on('close', () => forgetBody(request));
 }
 
-/** Frees the body of a request that will not be passed on from its recording. */
-export function forgetBody(request: IncomingMessage): void {
-  const recording = recordings.get(request);
-  if (recording !== undefined) recording.chunks = null;
+function recordChunk(this: Recorded, chunk: unknown, encoding?: BufferEncoding): boolean {
+  const recording = this[RECORDING]!;
+  if (chunk instanceof Uint8Array) recording.body?.add(chunk);
+  recording.hasEnded ||= chunk === null;
+  return recording.push.call(this, chunk, encoding);
 }
 
-/** Returns the whole body as it has arrived, or `null` if it is not at hand. */
-export function bodyAsSent(request: IncomingMessage): readonly Uint8Array[] | null {
-  return request.complete ? (recordings.get(request)?.chunks ?? null) : null;
+/** Frees the recorded body, and records no more of it. */
+export function forgetBody(request: Recorded): void {
+  const recording = request[RECORDING];
+  if (recording !== undefined) recording.body = null;
 }
 
-export function lineAsSent(request: IncomingMessage): Pick<Recording, 'method' | 'url'> {
-  // Upgrades and HTTP/2 are not recorded. A framework's router may have stripped a prefix from their `url`.
+/** Returns the whole body as it has arrived, or `null` if it has not ended or is not recorded. */
+export function bodyAsSent(request: Recorded): Buffer | 'too long' | null {
+  const { body = null, hasEnded = false } = request[RECORDING] ?? {};
+  if (body === null) return null;
+  const { bytes } = body;
+  if (bytes === null) return 'too long';
+  return hasEnded ? bytes : null;
+}
+
+export function lineAsSent(request: Recorded): Pick<Recording, 'method' | 'url'> {
+  const recording = request[RECORDING];
+  if (recording !== undefined) return recording;
+  // A framework's router may have stripped a prefix from `url`.
   const original = fieldOf(request, 'originalUrl');
-  return (
-    recordings.get(request) ?? {
-      method: request.method,
-      url: typeof original === 'string' ? original : request.url,
-    }
-  );
+  return { method: request.method, url: typeof original === 'string' ? original : request.url };
 }
 
-/** One line of a request's head, with the name in its sender's spelling. */
-export type HeaderLine = readonly [name: string, value: string];
-
-export function headerLines({ rawHeaders }: IncomingMessage): HeaderLine[] {
-  const lines: HeaderLine[] = [];
-  for (let at = 0; at < rawHeaders.length; at += 2) lines.push([rawHeaders[at]!, rawHeaders[at + 1]!]);
-  return lines;
+export function hasBody(request: IncomingMessage): boolean {
+  const { 'transfer-encoding': encoding, 'content-length': length } = request.headers;
+  if (request.httpVersionMajor === 2 && length === undefined)
+    return fieldOf(fieldOf(request, 'stream'), 'endAfterHeaders') === false;
+  return encoding !== undefined || Number(length ?? 0) > 0;
 }
 
-/** Returns the values of each header, by its name in lower case. */
-export function valuesByName(lines: readonly HeaderLine[]): Record<string, string[]> {
-  const values = Object.create(null) as Record<string, string[]>;
-  for (const [name, value] of lines) (values[name.toLowerCase()] ??= []).push(value);
+/** Returns the values of a header as the caller has sent them. The name must be in lower case. */
+export function valuesAsSent({ rawHeaders }: IncomingMessage, name: string): string[] {
+  const values: string[] = [];
+  for (let at = 0; at < rawHeaders.length; at += 2) {
+    const spelled = rawHeaders[at]!;
+    if (spelled.length === name.length && spelled.toLowerCase() === name) values.push(rawHeaders[at + 1]!);
+  }
   return values;
 }
 
 /** Lets the headers that the program has added so far count as the caller's, so that a hop carries them. */
-export function keepAddedHeaders(request: IncomingMessage): void {
-  const sent = valuesByName(headerLines(request));
-  for (const [name, values = []] of Object.entries(request.headers))
-    if (!(name in sent)) for (const value of [values].flat()) request.rawHeaders.push(name, value);
+export function keepAddedHeaders({ headers, rawHeaders }: IncomingMessage): void {
+  const sent = new Set<string>();
+  for (let at = 0; at < rawHeaders.length; at += 2) sent.add(rawHeaders[at]!.toLowerCase());
+  for (const name in headers) {
+    if (sent.has(name)) continue;
+    for (const value of [headers[name] ?? []].flat()) rawHeaders.push(name, String(value));
+  }
 }

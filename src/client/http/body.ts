@@ -2,7 +2,9 @@ import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import type { Writable } from 'node:stream';
 import { EvenkeelError } from '../../errors.ts';
 import { fieldOf } from '../../platform/thrown.ts';
-import { bodyAsSent, headerLines, MAX_RECORDED_BYTES, valuesByName } from './as-sent.ts';
+import { bodyAsSent, forgetBody, hasBody, MAX_RECORDED_BYTES, valuesAsSent } from './as-sent.ts';
+import { KeptBytes } from './kept-bytes.ts';
+import { encodeBody } from './parsed-body.ts';
 
 /** The body of a request, which may be sent to several owners in turn until one accepts it. */
 export interface Body {
@@ -13,19 +15,25 @@ export interface Body {
   readonly isUntouched: boolean;
   /** Whether the whole body is still available for another attempt. */
   readonly isWhole: boolean;
+  /**
+   * Called before the body is forwarded. Work on this worker needs none of its bytes.
+   * @throws {EvenkeelError} `invalid_argument` if the body cannot be sent
+   */
+  prepare(): void;
   /** Sets the headers that describe the body, such as its length. */
   describe(headers: OutgoingHttpHeaders): void;
   /** Writes the body to the owner from its first byte on, and ends the stream. */
   sendTo(owner: Writable): void;
   /** Stops sending the body to the current owner. */
   detach(): void;
-  /** Drops what has not been sent, so that the caller's connection can take its next request. */
+  /** Frees the kept bytes, and drops what has not been sent, so that the caller's connection can take its next request. */
   discard(): void;
 }
 
 export const NO_BODY: Body = {
   isUntouched: true,
   isWhole: true,
+  prepare() {},
   describe() {},
   sendTo: (owner) => owner.end(),
   detach() {},
@@ -33,46 +41,56 @@ export const NO_BODY: Body = {
 };
 
 /**
- * Wraps the body of a request for forwarding, whether or not a framework has already read it. What a framework
- * has made of the body is never sent, since the owner's middleware would change that a second time.
+ * Wraps the body of a request for forwarding, whether or not a framework has already read it. It ends the
+ * request's recording.
  *
  * @param given The option `body`.
- * @throws {EvenkeelError} `invalid_argument` if the body has been read, and its bytes are not at hand
+ * @throws {EvenkeelError} `invalid_argument` if the body was too long to record, and its bytes are not at hand
  */
 export function wrapBody(
   request: IncomingMessage,
-  {
-    given,
-    maxKeptBytes,
-    isHop,
-  }: { readonly given: unknown; readonly maxKeptBytes: number; readonly isHop: boolean },
+  { given, maxKeptBytes }: { readonly given: unknown; readonly maxKeptBytes: number },
 ): Body {
+  const recorded = request.readableDidRead ? bodyAsSent(request) : null;
+  forgetBody(request);
+  if (recorded !== null && recorded !== 'too long') return recordedBody(request, recorded);
   if (!hasBody(request)) return NO_BODY;
-  // A hop is never passed on, so its bytes are not needed.
-  if (!request.readableDidRead || isHop) return new StreamedBody(request, maxKeptBytes);
-  const chunks = bodyAsSent(request);
-  if (chunks !== null)
-    return {
-      ...NO_BODY,
-      describe: (sent) => frame(request, sent),
-      sendTo: (owner) => owner.end(Buffer.concat(chunks)),
-    };
-  if (given instanceof Uint8Array) return givenBody(request, given);
+  if (!request.readableDidRead) return new StreamedBody(request, maxKeptBytes);
+  const parsed = given === undefined ? fieldOf(request, 'body') : given;
+  if (recorded === null || ArrayBuffer.isView(parsed)) return parsedBody(request, parsed);
+  // The owner refuses too, or else a caller could have middleware change its body twice by making it long.
   const message =
-    `handle: the body of the request has been read, and a worker keeps only whole bodies of HTTP/1 up to ${MAX_RECORDED_BYTES} bytes: ` +
+    `handle: the body of the request has been read, and is longer than ${MAX_RECORDED_BYTES} bytes: ` +
     'pass the bytes that the caller sent as the option body, or call handle before the parser';
   throw new EvenkeelError('invalid_argument', message);
 }
 
-function givenBody({ headers }: IncomingMessage, bytes: Uint8Array): Body {
+function recordedBody(request: IncomingMessage, bytes: Buffer | undefined): Body {
   return {
     ...NO_BODY,
+    describe: (sent) => frame(request, sent),
+    sendTo: (owner) => owner.end(bytes),
+    discard: () => (bytes = undefined),
+  };
+}
+
+/** A body without a recording, as that of a request which a test or an adapter has made without a server. */
+function parsedBody({ headers }: IncomingMessage, parsed: unknown): Body {
+  const isBytes = ArrayBuffer.isView(parsed);
+  let bytes: Uint8Array;
+  return {
+    ...NO_BODY,
+    prepare: () => (bytes = encodeBody(parsed, headers)),
     describe(sent) {
       sent['content-length'] = bytes.length;
-      // A framework's parser may have decompressed the body.
+      // A framework's parser may have decompressed the body and decoded its text, so the headers are adjusted
+      // to the bytes that are sent.
       const isGzip = bytes[0] === 0x1f && bytes[1] === 0x8b;
       const length = headers['content-length'];
-      if (length === undefined ? !isGzip : bytes.length !== Number(length)) delete sent['content-encoding'];
+      const isAsSent = isBytes && (length === undefined ? isGzip : bytes.length === Number(length));
+      if (!isAsSent) delete sent['content-encoding'];
+      if (!isBytes && headers['content-type'] !== undefined)
+        sent['content-type'] = headers['content-type'].replace(/charset=[^;]*/i, 'charset=utf-8');
     },
     sendTo: (owner) => owner.end(bytes),
   };
@@ -83,16 +101,9 @@ function givenBody({ headers }: IncomingMessage, bytes: Uint8Array): Body {
  * but the owner must see where the body ends.
  */
 function frame(request: IncomingMessage, sent: OutgoingHttpHeaders): void {
-  const [length] = valuesByName(headerLines(request))['content-length'] ?? [];
+  const [length] = valuesAsSent(request, 'content-length');
   if (length === undefined) sent['transfer-encoding'] = 'chunked';
   else sent['content-length'] = length;
-}
-
-function hasBody(request: IncomingMessage): boolean {
-  const { 'transfer-encoding': encoding, 'content-length': length } = request.headers;
-  if (request.httpVersionMajor === 2 && length === undefined)
-    return fieldOf(fieldOf(request, 'stream'), 'endAfterHeaders') === false;
-  return encoding !== undefined || Number(length ?? 0) > 0;
 }
 
 /**
@@ -100,15 +111,13 @@ function hasBody(request: IncomingMessage): boolean {
  */
 class StreamedBody implements Body {
   readonly #request: IncomingMessage;
-  #roomBytes: number;
-  /** The chunks that have been read so far, or `null` once they exceed the limit. */
-  #kept: Buffer[] | null = [];
+  #kept: KeptBytes | null;
   #owner: Writable | null = null;
   #isUntouched = true;
 
   constructor(request: IncomingMessage, maxKeptBytes: number) {
     this.#request = request;
-    this.#roomBytes = maxKeptBytes;
+    this.#kept = new KeptBytes(maxKeptBytes);
   }
 
   get isUntouched(): boolean {
@@ -116,8 +125,10 @@ class StreamedBody implements Body {
   }
 
   get isWhole(): boolean {
-    return this.#kept !== null;
+    return this.#kept !== null && this.#kept.bytes !== null;
   }
+
+  prepare(): void {}
 
   describe(headers: OutgoingHttpHeaders): void {
     frame(this.#request, headers);
@@ -126,7 +137,7 @@ class StreamedBody implements Body {
   sendTo(owner: Writable): void {
     const request = this.#request;
     this.#owner = owner;
-    for (const chunk of this.#kept ?? []) owner.write(chunk);
+    if (!this.#isUntouched) owner.write(this.#kept?.bytes ?? '');
     if (request.readableEnded) {
       owner.end();
       return;
@@ -143,13 +154,13 @@ class StreamedBody implements Body {
   }
 
   discard(): void {
-    if (!this.#isUntouched) this.#request.off('data', this.#take).resume();
+    if (this.#isUntouched) return;
+    this.#kept = null;
+    this.#request.off('data', this.#take).resume();
   }
 
-  readonly #take = (chunk: Buffer): void => {
-    this.#roomBytes -= chunk.length;
-    if (this.#roomBytes < 0) this.#kept = null;
-    this.#kept?.push(chunk);
+  readonly #take = (chunk: Buffer | string): void => {
+    this.#kept?.add(typeof chunk === 'string' ? Buffer.from(chunk) : chunk);
     if (this.#owner?.write(chunk) === false) this.#request.pause();
   };
 }

@@ -2,7 +2,7 @@ import { STATUS_CODES, type IncomingMessage, type OutgoingHttpHeaders, type Serv
 import type { Socket } from 'node:net';
 import type { Duplex, Writable } from 'node:stream';
 import { NO_BODY, type Body } from './body.ts';
-import { connectionOf } from './caller-claim.ts';
+import { connectionOf } from './caller-socket.ts';
 
 /** The sender of a request or of an upgrade, and the way to answer it. */
 export interface Caller {

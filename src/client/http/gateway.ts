@@ -14,6 +14,7 @@ import type { RequestOutcome } from '../worker/request-counts.ts';
 import type { ScopedWork } from '../worker/scopes.ts';
 import type { WorkerSession } from '../worker/session.ts';
 import { timesOf } from '../worker/handler-times.ts';
+import { keepAddedHeaders } from './as-sent.ts';
 import { wrapBody } from './body.ts';
 import {
   answer,
@@ -51,6 +52,8 @@ interface Given<Name extends string, State, T> {
 interface Call<Name extends string, State, T> extends Omit<Given<Name, State, T>, 'work'> {
   readonly caller: Caller;
   readonly hop: ReceivedHop | null;
+  /** Whether the program's middleware has seen the request. */
+  readonly isInFramework: boolean;
   readonly work: ScopedWork<Name, State, T>;
 }
 
@@ -103,11 +106,7 @@ export class Gateway<Name extends string, State> {
     const { body, maxKeptBytes = DEFAULT_KEPT_BODY_BYTES } = options;
     const hop = takeHop(request);
     const isHop = hop !== null;
-    const caller = callerOfRequest(
-      request,
-      response,
-      wrapBody(request, { given: body, maxKeptBytes, isHop }),
-    );
+    const caller = callerOfRequest(request, response, wrapBody(request, { given: body, maxKeptBytes }));
     const respond: ScopedWork<Name, State, T> = (shard, running) => {
       const exchange = new Exchange(caller, response, {
         clock: connecting.clock,
@@ -130,7 +129,7 @@ export class Gateway<Name extends string, State> {
       });
     };
     const take = (): Promise<T | undefined> =>
-      this.#take({ resource, key, options, caller, hop, work: respond });
+      this.#take({ resource, key, options, caller, hop, isInFramework: via === 'handle', work: respond });
     if (this.#takesTurn.has(request)) return take();
     if (options.ordered === true) this.#takesTurn.add(request);
     // A new request belongs to no turn, but can inherit one's async context from a pooled connection's callback.
@@ -142,6 +141,7 @@ export class Gateway<Name extends string, State> {
     request: IncomingMessage,
     socket: Duplex,
     head: Buffer,
+    via: 'handle' | 'serve',
   ): Promise<T | undefined> {
     const caller = callerOfUpgrade(request, socket, head);
     // A stopped worker refuses upgrades, since a new tunnel would keep the process from exiting.
@@ -155,7 +155,13 @@ export class Gateway<Name extends string, State> {
       return value;
     };
     receiveUpgrade(request);
-    return this.#take({ ...call, caller, hop: takeHop(request), work: accept });
+    return this.#take({
+      ...call,
+      caller,
+      hop: takeHop(request),
+      isInFramework: via === 'handle',
+      work: accept,
+    });
   }
 
   /** Whether a worker of one of this worker's resources has registered the key. */
@@ -212,6 +218,7 @@ export class Gateway<Name extends string, State> {
         return undefined;
       }
       call.hasBegun = true;
+      caller.body.discard();
       return work(shard, request);
     };
     const running = this.#session.tryRun(resource, key, begin, options);
@@ -235,6 +242,9 @@ export class Gateway<Name extends string, State> {
   async #passOn(call: Call<Name, State, unknown>, endMs: number): Promise<boolean> {
     const { resource, key, caller, options } = call;
     const session = this.#session;
+    if (!hasLeft(caller)) caller.body.prepare();
+    // The function `key` may have added headers, and an adapter may have made the request without raw ones.
+    if (!call.isInFramework || caller.request.rawHeaders.length === 0) keepAddedHeaders(caller.request);
     this.#forwarding++;
     session.monitor.requestForwarded();
     try {
@@ -257,10 +267,10 @@ export class Gateway<Name extends string, State> {
       if (error === thrown) this.#giveUp(caller, error.data['shardCause']);
       else breakOff(caller);
     } finally {
-      caller.body.discard();
       this.#forwarding--;
       this.#closeIfDone();
     }
+    caller.body.discard();
     return true;
   }
 

@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders, IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import { isIPv6 } from 'node:net';
 import { fieldOf } from '../../platform/thrown.ts';
-import { headerLines, valuesByName } from './as-sent.ts';
+import { valuesAsSent } from './as-sent.ts';
 
 /**
  * The header that marks a request as forwarded by a worker. Its value is `<random text>;wait=<ms>`. It grants
@@ -41,67 +41,82 @@ const CHANGED_BY_HOP: ReadonlySet<string> = new Set([
   CALLER_HEADER,
 ]);
 
-/** Returns a test for the name of a header, in any spelling: is it among those that every hop changes, or in `more`? */
-export function changedByHop(more: readonly string[]): (name: string) => boolean {
-  return (name) => CHANGED_BY_HOP.has(name.toLowerCase()) || more.includes(name.toLowerCase());
+/** Whether a name in lower case is that of a header that every hop changes, or is in `more`. */
+export function isChangedByHop(name: string, more: readonly string[]): boolean {
+  return CHANGED_BY_HOP.has(name) || more.includes(name);
 }
 
-/** Returns the headers that a proxy passes on. The pseudo-headers of HTTP/2 are not among them. */
+/** Returns the further headers that the caller has declared as hop-by-hop, in lower case. */
+export function namedByConnection(request: IncomingMessage): string[] {
+  const named = valuesAsSent(request, 'connection').join().toLowerCase();
+  if (named === '' || named === 'keep-alive') return [];
+  return named.split(',').map((name) => name.trim());
+}
+
+/** Returns the headers of an answer that a proxy passes on. */
 export function endToEnd(headers: IncomingHttpHeaders): OutgoingHttpHeaders {
   const named = headers.connection?.split(',').map((name) => name.trim().toLowerCase());
   const kept: OutgoingHttpHeaders = {};
   for (const name in headers) {
-    if (!HOP_BY_HOP.has(name) && !name.startsWith(':') && named?.includes(name) !== true)
-      kept[name] = headers[name];
+    if (!HOP_BY_HOP.has(name) && named?.includes(name) !== true) kept[name] = headers[name];
   }
   return kept;
 }
 
 /**
- * Returns the headers with which a request is forwarded to its owner. They also name the original caller (RFC
- * 7239).
+ * Returns the headers with which a request is forwarded, by their names in lower case. They lack the changes of
+ * middleware, which the owner will make itself.
  */
 export function forwardedHeaders(request: IncomingMessage): OutgoingHttpHeaders {
-  const { socket, httpVersion } = request;
-  const headers = headersAsSent(request);
-  const kept = endToEnd(headers);
+  const { rawHeaders } = request;
+  const named = namedByConnection(request);
+  const kept: Record<string, string | string[]> = {};
+  for (let at = 0; at < rawHeaders.length; at += 2) {
+    const spelled = rawHeaders[at]!;
+    const name = spelled === ':authority' ? 'host' : spelled.toLowerCase();
+    const value = rawHeaders[at + 1]!;
+    // `Expect` is dropped, since this worker has already sent "100 Continue" to the caller.
+    const isDropped = HOP_BY_HOP.has(name) || name === 'expect' || name === CALLER_HEADER || name[0] === ':';
+    if (isDropped || named.includes(name)) continue;
+    const earlier = Object.hasOwn(kept, name) ? kept[name] : undefined;
+    if (earlier === undefined) kept[name] = value;
+    else if (Array.isArray(earlier)) earlier.push(value);
+    else if (name !== 'host') kept[name] = [earlier, value];
+  }
+  return kept;
+}
+
+/** Names the caller as a proxy does (RFC 7239), for an owner that cannot check a proof. */
+export function nameCaller({ socket, httpVersion }: IncomingMessage, headers: OutgoingHttpHeaders): void {
   const append = (name: string, value: string): void => {
-    kept[name] = kept[name] === undefined ? value : [kept[name], value].flat().join(', ');
+    headers[name] = [headers[name] ?? [], value].flat().join(', ');
   };
   const { remoteAddress: from = 'unknown' } = socket;
-  const authority = headers.host ?? headers[':authority']?.toString();
-  if (headers.host === undefined && authority !== undefined) kept['host'] = authority;
-  const host = authority === undefined ? '' : `;host="${authority.replaceAll(/["\\]/g, '\\$&')}"`;
+  const host = headers.host === undefined ? '' : `;host="${headers.host.replaceAll(/["\\]/g, '\\$&')}"`;
   const proto = fieldOf(socket, 'encrypted') === true ? 'https' : 'http';
   append('forwarded', `for=${isIPv6(from) ? `"[${from}]"` : from}${host};proto=${proto}`);
   append('x-forwarded-for', from);
   append('via', `${httpVersion} evenkeel`);
-  kept['x-forwarded-proto'] ??= proto;
-  // `Expect` is dropped, since this worker has already sent "100 Continue" to the caller.
-  delete kept['expect'];
-  Reflect.deleteProperty(kept, CALLER_HEADER);
-  return kept;
-}
-
-/** Returns the headers without the changes of middleware, which the owner will make itself. */
-function headersAsSent(request: IncomingMessage): IncomingHttpHeaders {
-  const values = valuesByName(headerLines(request));
-  const headers: IncomingHttpHeaders = {};
-  for (const [name, all] of Object.entries(values))
-    headers[name] = all.length === 1 || name === 'host' ? all[0] : all;
-  if (values['connection'] !== undefined) headers.connection = values['connection'].join(', ');
-  return headers;
+  headers['x-forwarded-proto'] ??= proto;
 }
 
 /** Gives headers the caller's spelling and order, which a route can see in `rawHeaders`. */
-export function spelledAsSent(request: IncomingMessage, headers: OutgoingHttpHeaders): OutgoingHttpHeaders {
-  const spellings = new Map(headerLines(request).map(([name]) => [name.toLowerCase(), name]));
-  const names = new Set(
-    [...spellings.keys(), ...Object.keys(headers)].filter((name) => Object.hasOwn(headers, name)),
-  );
+export function spelledAsSent(
+  { rawHeaders }: IncomingMessage,
+  headers: OutgoingHttpHeaders,
+): OutgoingHttpHeaders {
   // Node changes or refuses a `Content-Disposition` with characters beyond ASCII if it sees the length first.
-  if (names.has('content-disposition') && names.delete('content-length')) names.add('content-length');
-  return Object.fromEntries([...names].map((name) => [spellings.get(name) ?? name, headers[name]]));
+  const last = headers['content-disposition'] === undefined ? null : 'content-length';
+  const spelled: OutgoingHttpHeaders = {};
+  const placed = new Set<string>();
+  for (let at = 0; at < rawHeaders.length; at += 2) {
+    const name = rawHeaders[at]!.toLowerCase();
+    if (name === last || !Object.hasOwn(headers, name)) continue;
+    spelled[rawHeaders[at]!] = headers[name];
+    placed.add(name);
+  }
+  for (const name in headers) if (!placed.has(name)) spelled[name] = headers[name];
+  return spelled;
 }
 
 /** Reads from a hop header how long the forwarding worker still waits for the work to begin, ms. */

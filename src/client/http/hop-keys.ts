@@ -1,6 +1,7 @@
 // How one worker proves to another that it is a worker. Each process has a key pair, and registers the public
 // half as a label. Two processes derive a common secret from their own private key and the other's public one
-// (X25519). So the nodes vouch for the workers, and yet they store no secret.
+// (X25519), and from that a token for each direction. So the nodes vouch for the workers, and yet they store no
+// secret, and a request costs no cryptography.
 import {
   createHmac,
   createPublicKey,
@@ -10,11 +11,12 @@ import {
   type KeyObject,
 } from 'node:crypto';
 
-/** The most secrets that are kept. A secret outlasts its worker's registration, since a stopped worker still passes requests on. */
-const MAX_SECRETS = 4_096;
+/** The most keys that are trusted. Trust outlasts a worker's registration, since a stopped worker still passes requests on. */
+const MAX_TRUSTED = 4_096;
 
 let own: { readonly privateKey: KeyObject; readonly text: string } | undefined;
-const secrets = new Map<string, Buffer>();
+/** The tokens that this process shares with the holder of each trusted key. */
+const tokens = new Map<string, { readonly sent: string; readonly expected: Buffer }>();
 
 function ownPair(): NonNullable<typeof own> {
   if (own !== undefined) return own;
@@ -30,29 +32,32 @@ export function ownHopKey(): string {
 }
 
 export function isTrusted(key: string): boolean {
-  return secrets.has(key);
+  return tokens.has(key);
 }
 
-/** Trusts a key that the nodes have named as that of a fellow worker. Returns `false` if it is no valid key. */
+/** Trusts a key that the nodes have named as that of a fellow worker. Returns `false` if it is not a valid key. */
 export function trust(key: string): boolean {
-  if (secrets.has(key)) return true;
+  if (tokens.has(key)) return true;
   try {
     const publicKey = createPublicKey({ format: 'jwk', key: { kty: 'OKP', crv: 'X25519', x: key } });
-    secrets.set(key, diffieHellman({ privateKey: ownPair().privateKey, publicKey }));
+    const secret = diffieHellman({ privateKey: ownPair().privateKey, publicKey });
+    const tokenOf = (sender: string): string =>
+      createHmac('sha256', secret).update(sender).digest('base64url');
+    tokens.set(key, { sent: tokenOf(ownHopKey()), expected: Buffer.from(tokenOf(key)) });
   } catch {
     return false;
   }
-  if (secrets.size > MAX_SECRETS) secrets.delete(secrets.keys().next().value!);
+  if (tokens.size > MAX_TRUSTED) tokens.delete(tokens.keys().next().value!);
   return true;
 }
 
-/** Returns a code for the text that only this process and the one with the trusted `key` can compute. */
-export function sign(key: string, text: string): string {
-  return createHmac('sha256', secrets.get(key)!).update(text).digest('base64url');
+/** Returns the token that this process shows to the holder of a trusted key. */
+export function tokenFor(key: string): string {
+  return tokens.get(key)!.sent;
 }
 
-export function isSigned(key: string, text: string, code: string): boolean {
-  if (!isTrusted(key)) return false;
-  const [given, right] = [Buffer.from(code), Buffer.from(sign(key, text))];
-  return given.length === right.length && timingSafeEqual(given, right);
+/** Whether the key is trusted, and the token is the one that its holder shows to this process. */
+export function isTokenOf(key: string, token: string): boolean {
+  const [given, expected] = [Buffer.from(token), tokens.get(key)?.expected];
+  return given.length === expected?.length && timingSafeEqual(given, expected);
 }

@@ -1,62 +1,66 @@
-// The header `evenkeel-caller` is `<the owner's public key>.<the sender's>.<code>.<claim>`. The code covers the
-// claim, the request's line and the hop's mark.
+// The header `evenkeel-caller` is `<the owner's public key>.<the sender's>.<their token>.<the claim as JSON>`.
 import type { IncomingMessage } from 'node:http';
 import { restore, type Claim } from './caller-claim.ts';
 import { CALLER_HEADER, HOP_HEADER } from './headers.ts';
-import { isSigned, ownHopKey, sign, trust } from './hop-keys.ts';
+import { isTokenOf, ownHopKey, tokenFor, trust } from './hop-keys.ts';
 
 /** A request that says that a worker has passed it on. */
 export interface ReceivedHop {
   readonly mark: string;
-  /** With `absent`, the sender may be a worker of an earlier release or a stranger, and counts as the caller. */
+  /** With `absent`, the sender may be a worker without a key or a stranger, and counts as the caller. */
   readonly proof: 'valid' | 'invalid' | 'absent';
 }
 
-interface Signed {
-  readonly mark: string;
-  readonly method: string | undefined;
-  readonly url: string | undefined;
+/** The parts of `evenkeel-caller`, before they are checked. */
+export interface Proof {
+  readonly sender: string;
+  readonly token: string;
+  readonly claim: string;
 }
 
-const proven = new WeakMap<IncomingMessage, ReceivedHop>();
+const PROVEN = Symbol('evenkeel hop');
+type Received = IncomingMessage & { [PROVEN]?: ReceivedHop | null };
 
 /** Returns the value of `evenkeel-caller`, or `undefined` if the owner has registered no valid key. */
-export function prove(ownersKey: string | undefined, signed: Signed, claim: Claim): string | undefined {
+export function prove(ownersKey: string | undefined, claim: Claim): string | undefined {
   if (ownersKey === undefined || !trust(ownersKey)) return undefined;
-  const text = Buffer.from(JSON.stringify(claim)).toString('base64url');
-  return `${ownersKey}.${ownHopKey()}.${sign(ownersKey, signedText(ownHopKey(), signed, text))}.${text}`;
+  return `${ownersKey}.${ownHopKey()}.${tokenFor(ownersKey)}.${JSON.stringify(claim)}`;
 }
 
-/** Returns the key that a hop names as its sender's, as long as its proof has not been accepted. */
-export function claimedSender({ headers }: IncomingMessage): string | undefined {
-  if (!(HOP_HEADER in headers)) return undefined;
-  const [owner, sender] = String(headers[CALLER_HEADER]).split('.');
+/** Returns the proof that a hop offers to this process, or `null` if it offers none or has been accepted. */
+export function proofOf({ headers }: IncomingMessage): Proof | null {
+  const text = headers[CALLER_HEADER];
+  if (typeof text !== 'string' || headers[HOP_HEADER] === undefined) return null;
+  const [owner = '', sender = '', token = ''] = text.split('.', 3);
   // A process may have loaded this library twice, as under Jest. Each copy leaves the hops of the other alone.
-  return owner === ownHopKey() ? sender : undefined;
+  if (owner !== ownHopKey()) return null;
+  return { sender, token, claim: text.slice(`${owner}.${sender}.${token}.`.length) };
 }
 
 /** Gives a hop its caller's address and headers back, if its proof holds. Returns whether it does. */
-export function acceptProof(request: IncomingMessage, isUpgrade: boolean): boolean {
-  const { headers, method, url } = request;
-  const mark = String(headers[HOP_HEADER]);
-  const [, key = '', code = '', text = ''] = String(headers[CALLER_HEADER]).split('.');
-  if (!isSigned(key, signedText(key, { mark, method, url }, text), code)) return false;
-  restore(request, JSON.parse(Buffer.from(text, 'base64url').toString()) as Claim, isUpgrade);
-  proven.set(request, { mark, proof: 'valid' });
+export function acceptProof(request: Received, { sender, token, claim }: Proof, isUpgrade: boolean): boolean {
+  if (!isTokenOf(sender, token)) return false;
+  const mark = String(request.headers[HOP_HEADER]);
+  try {
+    restore(request, JSON.parse(claim) as Claim, isUpgrade);
+  } catch {
+    // A proxy between the workers may have damaged the claim, and an error here would end the process.
+    return false;
+  }
+  request[PROVEN] = { mark, proof: 'valid' };
   return true;
 }
 
 /** Returns the hop by which a request has come, or `null`. From then on, the request counts as this worker's own. */
-export function takeHop(request: IncomingMessage): ReceivedHop | null {
-  const hop = proven.get(request);
-  proven.delete(request);
+export function takeHop(request: Received): ReceivedHop | null {
+  const hop = request[PROVEN];
+  if (hop) {
+    request[PROVEN] = null;
+    return hop;
+  }
   const mark = request.headers[HOP_HEADER]?.toString();
-  if (hop !== undefined || mark === undefined) return hop ?? null;
+  if (mark === undefined) return null;
   // The header is removed, so that work which copies its headers to another service does not pass it on.
   Reflect.deleteProperty(request.headers, HOP_HEADER);
   return { mark, proof: CALLER_HEADER in request.headers ? 'invalid' : 'absent' };
-}
-
-function signedText(sender: string, { mark, method, url }: Signed, claim: string): string {
-  return [sender, mark, method, url, claim].join('\n');
 }

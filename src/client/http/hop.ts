@@ -17,6 +17,7 @@ import {
   HOP_HEADER,
   isEventStream,
   lengthLast,
+  nameCaller,
   REFUSED_HEADER,
   spelledAsSent,
 } from './headers.ts';
@@ -72,12 +73,9 @@ export class Hop {
     body.describe(headers);
     if (upgrade !== null) Object.assign(headers, { connection: 'upgrade', upgrade: request.headers.upgrade });
     const { method, url } = lineAsSent(request);
-    const proof = prove(
-      options.hopKey,
-      { mark: this.#mark, method, url },
-      claimOf(request, body !== NO_BODY),
-    );
-    if (proof !== undefined) headers[CALLER_HEADER] = proof;
+    const proof = prove(options.hopKey, claimOf(request, body !== NO_BODY));
+    if (proof === undefined) nameCaller(request, headers);
+    else headers[CALLER_HEADER] = proof;
     const { protocol, hostname, port, servername } = origin;
     const send = protocol === 'https:' ? httpsRequest : httpRequest;
     this.#owner = send({

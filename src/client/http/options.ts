@@ -32,8 +32,8 @@ export interface UpgradeOptions extends RunOptions {
 /** The options of `handle`. */
 export interface HandleOptions extends UpgradeOptions {
   /**
-   * The bytes that the caller sent, as a `Buffer`. They are needed only if a framework has read a body of HTTP/2,
-   * or one of more than 8 MiB. Any other value has no effect.
+   * What a framework has read of the body, if that is not at `request.body`. It counts only if the worker has not
+   * recorded the caller's bytes: for a request that no server has received, and above 8 MiB, where it must be bytes.
    */
   readonly body?: unknown;
   /**

@@ -11,7 +11,7 @@ import { NO_BODY } from './body.ts';
 import { answer, ANSWERS, callerOfRequest } from './caller.ts';
 import { HOP_HEADER, REFUSED_HEADER } from './headers.ts';
 import { isTrusted, trust } from './hop-keys.ts';
-import { acceptProof, claimedSender } from './hop-proof.ts';
+import { acceptProof, proofOf, type Proof } from './hop-proof.ts';
 
 /** How long a hop waits for the routes to show its sender, ms. A refusal would cost a long upload its only attempt. */
 const SENDER_WAIT_MS = 2_000;
@@ -32,6 +32,8 @@ interface RequestStart {
 
 const witnesses = new Set<Witness>();
 let isSubscribed = false;
+/** Gives a server its own `emit` back, while `holdBack` has replaced it. */
+let putBack: (() => void) | null = null;
 
 /**
  * Receives requests for a worker, and returns a function to call when it has stopped. The recording goes on
@@ -41,7 +43,7 @@ export function openReception(witness: Witness): () => void {
   if (!isSubscribed) {
     subscribe('http.server.request.start', (message) => receiveRequest(message as RequestStart));
     subscribe('net.server.socket', (message) =>
-      watchUpgrades((message as { socket: { server?: EventEmitter } }).socket.server),
+      watchServer((message as { socket: { server?: EventEmitter } }).socket.server),
     );
   }
   isSubscribed = true;
@@ -51,27 +53,34 @@ export function openReception(witness: Witness): () => void {
 
 /** Restores the caller of an upgrade that is a proven hop. The gateway refuses one whose proof has failed. */
 export function receiveUpgrade(request: IncomingMessage): void {
-  const sender = claimedSender(request);
-  if (sender !== undefined && isFellow(sender)) acceptProof(request, true);
+  const proof = proofOf(request);
+  if (proof !== null && isFellow(proof.sender)) acceptProof(request, proof, true);
 }
 
-/** Node has no channel for upgrades. A server without a listener gets none, since that would change how it treats them. */
-function watchUpgrades(server: EventEmitter | undefined): void {
-  if (
-    server === undefined ||
-    server.listenerCount('upgrade') === 0 ||
-    server.listeners('upgrade')[0] === receiveUpgrade
-  )
-    return;
-  server.off('upgrade', receiveUpgrade).prependListener('upgrade', receiveUpgrade);
+/** Node has no channel for upgrades, and none for the requests of HTTP/2. */
+function watchServer(server: EventEmitter | undefined): void {
+  if (server === undefined) return;
+  listenFirst(server, 'upgrade', receiveUpgrade);
+  if ('updateSettings' in server) listenFirst(server, 'request', receiveHttp2);
+}
+
+/** An event without a listener gets none, since that would change what the server does. */
+function listenFirst(server: EventEmitter, event: string, listener: Parameters<EventEmitter['on']>[1]): void {
+  const [first = listener] = server.listeners(event);
+  if (first !== listener) server.off(event, listener).prependListener(event, listener);
+}
+
+function receiveHttp2(request: IncomingMessage, response: ServerResponse): void {
+  if (request.httpVersionMajor === 2) record(request, response);
 }
 
 function receiveRequest(start: RequestStart): void {
-  const { request } = start;
-  record(request);
-  const sender = claimedSender(request);
-  if (sender === undefined || (isFellow(sender) && acceptProof(request, false))) return;
-  holdBack(start, (deliver) => unawaited(admitLate(start, sender, deliver)));
+  const { request, response } = start;
+  // A hop is never passed on, so it needs no recording.
+  if (request.headers[HOP_HEADER] === undefined) return record(request, response);
+  const proof = proofOf(request);
+  if (proof === null || (isFellow(proof.sender) && acceptProof(request, proof, false))) return;
+  holdBack(start, (deliver) => unawaited(admitLate(start, proof, deliver)));
 }
 
 function isFellow(key: string): boolean {
@@ -80,32 +89,35 @@ function isFellow(key: string): boolean {
 
 /** Keeps the event that Node is about to emit for a request from the server's listeners. */
 function holdBack({ server, request }: RequestStart, onHeld: (deliver: () => void) => void): void {
+  putBack?.();
   const own = Object.getOwnPropertyDescriptor(server, 'emit');
-  const held = (event: string | symbol, ...args: unknown[]): boolean => {
-    putBack();
+  putBack = () => {
+    putBack = null;
+    if (own === undefined) Reflect.deleteProperty(server, 'emit');
+    else Object.defineProperty(server, 'emit', own);
+  };
+  server.emit = (event: string | symbol, ...args: unknown[]): boolean => {
+    putBack?.();
     if (args[0] !== request) return server.emit(event, ...args);
     onHeld(() => server.emit(event, ...args));
     return true;
   };
-  function putBack(): void {
-    if (own === undefined) Reflect.deleteProperty(server, 'emit');
-    else Object.defineProperty(server, 'emit', own);
-  }
-  server.emit = held;
+  // Node emits the event at once, or never if it answers the request itself.
+  queueMicrotask(() => putBack?.());
 }
 
 /** Waits for the routes to show the sender of a hop, and refuses the hop if its proof still fails. */
 async function admitLate(
   { request, response }: RequestStart,
-  sender: string,
+  proof: Proof,
   deliver: () => void,
 ): Promise<void> {
   const [witness] = witnesses;
   const endMs = (witness?.clock.now() ?? 0) + SENDER_WAIT_MS;
   if (witness !== undefined)
-    while (!isFellow(sender) && witness.clock.now() < endMs) await sleep(witness.clock, RECHECK_MS);
+    while (!isFellow(proof.sender) && witness.clock.now() < endMs) await sleep(witness.clock, RECHECK_MS);
   if (request.destroyed) return;
-  if (acceptProof(request, false)) return deliver();
+  if (acceptProof(request, proof, false)) return deliver();
   const refused = { [REFUSED_HEADER]: request.headers[HOP_HEADER] };
   answer(callerOfRequest(request, response, NO_BODY), 421, ANSWERS.notOwner, refused);
 }

@@ -7,7 +7,7 @@ import { EvenkeelError } from '../../errors.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { nextTurn } from '../../platform/slices.ts';
 import { sleep } from '../../platform/waits.ts';
-import { connectionOf } from './caller-claim.ts';
+import { connectionOf } from './caller-socket.ts';
 import { receiveUpgrade } from './reception.ts';
 import { TracedEmit } from './traced-emit.ts';
 import { closeForRestart, isWebSocket } from './web-socket.ts';

@@ -5,7 +5,6 @@ import { unawaited } from '../../platform/unawaited.ts';
 import { checkOptions } from '../connecting/option-checks.ts';
 import type { ServedShard } from '../worker/options.ts';
 import type { WorkerSession } from '../worker/session.ts';
-import { forgetBody, keepAddedHeaders } from './as-sent.ts';
 import { NO_BODY } from './body.ts';
 import { answer, ANSWERS, callerOfRequest, callerOfUpgrade } from './caller.ts';
 import { Gateway } from './gateway.ts';
@@ -96,8 +95,6 @@ export class Servers<Name extends string, State> {
     }
     const { key, resource = served.resource } = route;
     if (key === null || key === undefined) return deliver();
-    forgetBody(request);
-    keepAddedHeaders(request);
     const work = (shard: ServedShard<Name, State>): void => {
       Reflect.set(request, this.#shard, Object.assign(shard, { key }));
       deliver();
@@ -105,7 +102,7 @@ export class Servers<Name extends string, State> {
     const call = { resource, key, work, options: { ...served, ...route } };
     await ('response' in arrival
       ? gateway.handle(call, request, arrival.response, 'serve')
-      : gateway.handleUpgrade(call, request, arrival.socket, arrival.head));
+      : gateway.handleUpgrade(call, request, arrival.socket, arrival.head, 'serve'));
   }
 
   #checked(found: RequestKey<Name>): RequestRoute<Name> {

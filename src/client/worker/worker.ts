@@ -196,7 +196,7 @@ export function createWorker<Name extends string, State>(
     async handleUpgrade(resource, key, request, socket, head, work, options = {}) {
       checkWork('handleUpgrade', work);
       checkOptions('handleUpgrade', options, UPGRADE_RULES);
-      return servers.gateway.handleUpgrade({ resource, key, work, options }, request, socket, head);
+      return servers.gateway.handleUpgrade({ resource, key, work, options }, request, socket, head, 'handle');
     },
     owns: (resource, key) => session.owns(resource, key),
     ownerOf: (resource, key) => session.ownerOf(resource, key),

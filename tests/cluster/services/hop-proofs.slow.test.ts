@@ -62,12 +62,7 @@ it('a worker of another resource cannot prove a hop', async () => {
   await cluster.join({ id: 'stranger', address: 'http://127.0.0.1:1', resources: { two: { shards: 1 } } });
   await cluster.settled();
   const { items } = await cluster.admin.call('broker.list', {});
-  const claim = { socket: ['127.0.0.1'], httpVersion: '1.1', changed: [], lines: [] };
-  const proof = prove(
-    hopKeyOf(items.find(({ id }) => id === 'owner')),
-    { mark: 'm', method: 'POST', url: '/' },
-    claim,
-  );
+  const proof = prove(hopKeyOf(items.find(({ id }) => id === 'owner')), [[null, '127.0.0.1'], '1.1', [], []]);
   const headers = { 'evenkeel-hop': 'm', 'evenkeel-caller': proof! };
   expect(await ask(owner, { headers })).toMatchObject({ status: 421 });
 });

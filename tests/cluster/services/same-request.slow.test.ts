@@ -4,17 +4,19 @@ import {
   Agent,
   createServer,
   request as httpRequest,
-  type IncomingMessage,
+  IncomingMessage,
   type OutgoingHttpHeaders,
   type RequestListener,
   type RequestOptions,
   type Server,
+  type ServerResponse,
 } from 'node:http';
+import { connect, createServer as createHttp2Server } from 'node:http2';
 import type { AddressInfo } from 'node:net';
-import { text } from 'node:stream/consumers';
+import { json, text } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import express from 'express';
-import Fastify from 'fastify';
+import Fastify, { type FastifyInstance } from 'fastify';
 import Koa from 'koa';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
@@ -132,7 +134,7 @@ describe("the caller's address", () => {
     expect(requests[0]!.socket.listenerCount('close')).toBeLessThan(10);
   });
 
-  it('cannot be claimed by a stranger, not even with the proof of another request', async () => {
+  it('cannot be claimed without the token of two workers', async () => {
     const agent = new Agent();
     const sent = vi.spyOn(
       agent as Agent & { addRequest: (call: { getHeaders(): Record<string, string> }) => void },
@@ -144,15 +146,12 @@ describe("the caller's address", () => {
     });
     await ask(other, { localAddress: '127.0.0.5' });
     const { 'evenkeel-hop': mark = '', 'evenkeel-caller': proof = '' } = sent.mock.calls[0]![0].getHeaders();
-    const [to, from, code, claim = ''] = proof.split('.');
-    const changed = Buffer.from(
-      Buffer.from(claim, 'base64url').toString().replace('0.0.5', '0.0.1'),
-    ).toString('base64url');
-    const forge = (caller: string, path = '/') =>
-      ask(owner, { path, headers: { 'evenkeel-hop': mark, 'evenkeel-caller': caller } });
+    const [to, from, token = ''] = proof.split('.');
+    const forge = (caller: string) =>
+      ask(owner, { headers: { 'evenkeel-hop': mark, 'evenkeel-caller': caller } });
     const answers = [
-      await forge(`${to}.${from}.${code}.${changed}`),
-      await forge(proof, '/admin'),
+      await forge(proof.replace(token, 'x'.repeat(token.length))),
+      await forge(`${to}.${from}.${token}.[`),
       await forge('x'),
     ];
     expect(answers.map(({ status }) => status)).toEqual([421, 421, 421]);
@@ -251,6 +250,27 @@ describe('what runs before handle changes a request once', () => {
       expect((await ask(address, { headers: JSON_TYPE }, '{"price":5}')).body).toBe('500');
   });
 
+  it('under HTTP/2', async () => {
+    const fronts: string[] = [];
+    await start(async (worker, server) => {
+      async function route(request: IncomingMessage, response: ServerResponse): Promise<void> {
+        const body = (await json(request)) as { price: number };
+        body.price *= 100;
+        await worker.handle('one', 'a', request, response, () => response.end(String(body.price)), { body });
+      }
+      server.on('request', route);
+      const front = createHttp2Server(route as never).listen(0, '127.0.0.1');
+      onTestFinished(() => void front.close());
+      await once(front, 'listening');
+      fronts.push(`http://127.0.0.1:${(front.address() as AddressInfo).port}`);
+    });
+    for (const front of fronts) {
+      const session = connect(front);
+      onTestFinished(() => session.destroy());
+      expect(await text(session.request({ ':method': 'POST', ...JSON_TYPE }).end('{"price":5}'))).toBe('500');
+    }
+  });
+
   it('also its method and path', async () => {
     const addresses = await start((worker, server) =>
       server.on('request', (request, response) => {
@@ -266,5 +286,50 @@ describe('what runs before handle changes a request once', () => {
     const body = JSON.stringify({ price: 5, more: 'x'.repeat(MAX_RECORDED_BYTES) });
     for (const address of await start(inExpress))
       expect((await ask(address, { headers: JSON_TYPE }, body)).body).toBe('invalid_argument');
+  });
+});
+
+describe('a request that no server has received', () => {
+  async function startApps(options: (body: unknown) => { body?: unknown }) {
+    const apps: FastifyInstance[] = [];
+    await start(async (worker, server) => {
+      const app = Fastify().post('/', async ({ raw, body, ip }, reply) => {
+        const work = () => reply.send({ body, ip });
+        await worker.handle('one', 'a', raw, reply.raw, work, options(body));
+      });
+      apps.push(await app.ready());
+      server.on('request', (request, response) => app.routing(request, response));
+    });
+    const call = { method: 'POST', url: '/', payload: { price: 5 }, remoteAddress: CALLER } as const;
+    return Promise.all(apps.map(async (app) => (await app.inject(call)).json()));
+  }
+  const seen = { body: { price: 5 }, ip: CALLER };
+
+  it("is served on every worker under Fastify's inject", async () => {
+    expect(await startApps((body) => ({ body }))).toEqual([seen, seen]);
+  });
+
+  it('needs the option body only to be passed on', async () => {
+    expect(await startApps(() => ({}))).toMatchObject([seen, { code: 'invalid_argument' }]);
+  });
+
+  it('keeps its headers and body if an adapter has built it without raw headers', async () => {
+    const addresses = await start((worker, server) =>
+      server.on('request', async (received, response) => {
+        const { method, url, headers, socket } = received;
+        const body = await json(received);
+        const work = () => response.end(JSON.stringify([headers['x-user'], body]));
+        if (socket.remotePort !== response.socket?.remotePort)
+          return worker.handle('one', 'a', received, response, work);
+        const request = Object.assign(new IncomingMessage(socket), { method, url, headers, body });
+        Object.assign(request, { httpVersion: '1.1', httpVersionMajor: 1, complete: true }).push('{}');
+        request.read();
+        return worker.handle('one', 'a', request, response, work);
+      }),
+    );
+    for (const address of addresses)
+      expect((await ask(address, { headers: { ...JSON_TYPE, 'X-User': 'ann' } }, '[1]')).body).toBe(
+        '["ann",[1]]',
+      );
   });
 });
