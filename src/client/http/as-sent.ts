@@ -85,6 +85,6 @@ export function keepAddedHeaders({ headers, rawHeaders }: IncomingMessage): void
   for (let at = 0; at < rawHeaders.length; at += 2) sent.add(rawHeaders[at]!.toLowerCase());
   for (const name in headers) {
     if (sent.has(name)) continue;
-    for (const value of [headers[name] ?? []].flat()) rawHeaders.push(name, String(value));
+    for (const value of [headers[name] ?? []].flat()) rawHeaders.push(name, value);
   }
 }

@@ -258,7 +258,7 @@ describe('what runs before handle changes a request once', () => {
         body.price *= 100;
         await worker.handle('one', 'a', request, response, () => response.end(String(body.price)), { body });
       }
-      server.on('request', route);
+      server.on('request', (request, response) => void route(request, response));
       const front = createHttp2Server(route as never).listen(0, '127.0.0.1');
       onTestFinished(() => void front.close());
       await once(front, 'listening');
@@ -314,18 +314,19 @@ describe('a request that no server has received', () => {
   });
 
   it('keeps its headers and body if an adapter has built it without raw headers', async () => {
+    async function adapt(worker: Worker<'one'>, received: IncomingMessage, response: ServerResponse) {
+      const { method, url, headers, socket } = received;
+      const body = await json(received);
+      const work = () => response.end(JSON.stringify([headers['x-user'], body]));
+      const isHop = socket !== response.socket;
+      if (isHop) return worker.handle('one', 'a', received, response, work);
+      const request = Object.assign(new IncomingMessage(socket), { method, url, headers, body });
+      Object.assign(request, { httpVersion: '1.1', httpVersionMajor: 1, complete: true }).push('{}');
+      request.read();
+      return worker.handle('one', 'a', request, response, work);
+    }
     const addresses = await start((worker, server) =>
-      server.on('request', async (received, response) => {
-        const { method, url, headers, socket } = received;
-        const body = await json(received);
-        const work = () => response.end(JSON.stringify([headers['x-user'], body]));
-        if (socket.remotePort !== response.socket?.remotePort)
-          return worker.handle('one', 'a', received, response, work);
-        const request = Object.assign(new IncomingMessage(socket), { method, url, headers, body });
-        Object.assign(request, { httpVersion: '1.1', httpVersionMajor: 1, complete: true }).push('{}');
-        request.read();
-        return worker.handle('one', 'a', request, response, work);
-      }),
+      server.on('request', (request, response) => void adapt(worker, request, response)),
     );
     for (const address of addresses)
       expect((await ask(address, { headers: { ...JSON_TYPE, 'X-User': 'ann' } }, '[1]')).body).toBe(
