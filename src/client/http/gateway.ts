@@ -14,6 +14,7 @@ import type { RequestOutcome } from '../worker/request-counts.ts';
 import type { ScopedWork } from '../worker/scopes.ts';
 import type { WorkerSession } from '../worker/session.ts';
 import { timesOf } from '../worker/handler-times.ts';
+import { keepAddedHeaders } from './as-sent.ts';
 import { wrapBody } from './body.ts';
 import {
   answer,
@@ -26,8 +27,10 @@ import {
 } from './caller.ts';
 import { Exchange } from './exchange.ts';
 import { Forwarder } from './forwarder.ts';
-import { HOP_HEADER, REFUSED_HEADER, waitOf } from './headers.ts';
+import { REFUSED_HEADER, waitOf } from './headers.ts';
+import { takeHop, type ReceivedHop } from './hop-proof.ts';
 import { DEFAULT_KEPT_BODY_BYTES, type HandleOptions } from './options.ts';
+import { receiveUpgrade } from './reception.ts';
 import { SILENT_MS } from './silence.ts';
 import { countSocketOutcome } from './socket-outcome.ts';
 import { parseOrigin } from './worker-address.ts';
@@ -48,6 +51,9 @@ interface Given<Name extends string, State, T> {
 
 interface Call<Name extends string, State, T> extends Omit<Given<Name, State, T>, 'work'> {
   readonly caller: Caller;
+  readonly hop: ReceivedHop | null;
+  /** Whether the program's middleware has seen the request. */
+  readonly isInFramework: boolean;
   readonly work: ScopedWork<Name, State, T>;
 }
 
@@ -98,8 +104,9 @@ export class Gateway<Name extends string, State> {
   ): Promise<T | undefined> {
     const { connecting, monitor, keepsState } = this.#session;
     const { body, maxKeptBytes = DEFAULT_KEPT_BODY_BYTES } = options;
-    const caller = callerOfRequest(request, response, wrapBody(request, body, maxKeptBytes));
-    const isHop = HOP_HEADER in request.headers;
+    const hop = takeHop(request);
+    const isHop = hop !== null;
+    const caller = callerOfRequest(request, response, wrapBody(request, { given: body, maxKeptBytes }));
     const respond: ScopedWork<Name, State, T> = (shard, running) => {
       const exchange = new Exchange(caller, response, {
         clock: connecting.clock,
@@ -121,7 +128,8 @@ export class Gateway<Name extends string, State> {
         return value;
       });
     };
-    const take = (): Promise<T | undefined> => this.#take({ resource, key, options, caller, work: respond });
+    const take = (): Promise<T | undefined> =>
+      this.#take({ resource, key, options, caller, hop, isInFramework: via === 'handle', work: respond });
     if (this.#takesTurn.has(request)) return take();
     if (options.ordered === true) this.#takesTurn.add(request);
     // A new request belongs to no turn, but can inherit one's async context from a pooled connection's callback.
@@ -133,6 +141,7 @@ export class Gateway<Name extends string, State> {
     request: IncomingMessage,
     socket: Duplex,
     head: Buffer,
+    via: 'handle' | 'serve',
   ): Promise<T | undefined> {
     const caller = callerOfUpgrade(request, socket, head);
     // A stopped worker refuses upgrades, since a new tunnel would keep the process from exiting.
@@ -145,7 +154,19 @@ export class Gateway<Name extends string, State> {
       running.count('skipped');
       return value;
     };
-    return this.#take({ ...call, caller, work: accept });
+    receiveUpgrade(request);
+    return this.#take({
+      ...call,
+      caller,
+      hop: takeHop(request),
+      isInFramework: via === 'handle',
+      work: accept,
+    });
+  }
+
+  /** Whether a worker of one of this worker's resources has registered the key. */
+  knows(hopKey: string): boolean {
+    return this.#forwarder?.knows(hopKey) === true;
   }
 
   /**
@@ -160,26 +181,20 @@ export class Gateway<Name extends string, State> {
   }
 
   async #take<T>(call: Call<Name, State, T>): Promise<T | undefined> {
-    const { resource, key, caller, options } = call;
+    const { resource, key, caller, hop, options } = call;
     const { clock } = this.#session.connecting;
-    const { headers } = caller.request;
-    const mark = headers[HOP_HEADER]?.toString();
-    if (mark !== undefined) {
-      this.#session.monitor.requests.hopReceived();
-      // The hop header is removed, so that work which copies its headers to another service does not pass it
-      // on.
-      delete headers[HOP_HEADER];
-    }
+    if (hop !== null) this.#session.monitor.requests.hopReceived();
     const { timeoutMs = deadlineFor(this.#session.failoverMs) } = options;
-    const endMs = clock.now() + (mark === undefined ? timeoutMs : Math.min(timeoutMs, waitOf(mark)));
+    const endMs = clock.now() + (hop === null ? timeoutMs : Math.min(timeoutMs, waitOf(hop.mark)));
     do {
-      const outcome = await this.#runHere(call, endMs);
+      const outcome = hop?.proof === 'invalid' ? null : await this.#runHere(call, endMs);
       if (outcome === 'busy') break;
       if (outcome !== null) return outcome.value;
-      if (mark !== undefined) {
+      if (hop !== null) {
         this.#session.monitor.requestRefused();
-        const owner = ownerHeaders(this.#session.ownerOf(resource, key));
-        answer(caller, 421, ANSWERS.notOwner, { ...owner, [REFUSED_HEADER]: mark });
+        // Only a worker learns who the owner is.
+        const owner = ownerHeaders(hop.proof === 'valid' ? this.#session.ownerOf(resource, key) : null);
+        answer(caller, 421, ANSWERS.notOwner, { ...owner, [REFUSED_HEADER]: hop.mark });
         return undefined;
       }
       if (await this.#passOn(call, endMs)) return undefined;
@@ -203,6 +218,7 @@ export class Gateway<Name extends string, State> {
         return undefined;
       }
       call.hasBegun = true;
+      caller.body.discard();
       return work(shard, request);
     };
     const running = this.#session.tryRun(resource, key, begin, options);
@@ -226,6 +242,9 @@ export class Gateway<Name extends string, State> {
   async #passOn(call: Call<Name, State, unknown>, endMs: number): Promise<boolean> {
     const { resource, key, caller, options } = call;
     const session = this.#session;
+    if (!hasLeft(caller)) caller.body.prepare();
+    // The function `key` may have added headers, and an adapter may have made the request without raw ones.
+    if (!call.isInFramework || caller.request.rawHeaders.length === 0) keepAddedHeaders(caller.request);
     this.#forwarding++;
     session.monitor.requestForwarded();
     try {
@@ -248,10 +267,10 @@ export class Gateway<Name extends string, State> {
       if (error === thrown) this.#giveUp(caller, error.data['shardCause']);
       else breakOff(caller);
     } finally {
-      caller.body.discard();
       this.#forwarding--;
       this.#closeIfDone();
     }
+    caller.body.discard();
     return true;
   }
 

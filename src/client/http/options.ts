@@ -32,8 +32,8 @@ export interface UpgradeOptions extends RunOptions {
 /** The options of `handle`. */
 export interface HandleOptions extends UpgradeOptions {
   /**
-   * The parsed body, if a framework has already read the request: bytes, text, parsed JSON or a flat form.
-   * Default: `request.body`.
+   * What a framework has read of the body, if that is not at `request.body`. It counts only if the worker has not
+   * recorded the caller's bytes: for a request that no server has received, and above 8 MiB, where it must be bytes.
    */
   readonly body?: unknown;
   /**

@@ -6,23 +6,22 @@ const JSON_TYPE = /^[^;]*[/+]json\s*(?:;|$)/i;
 const FORM_TYPE = /^application\/x-www-form-urlencoded\s*(?:;|$)/i;
 
 /**
- * Returns a function that serialises a framework's parsed body back to bytes.
+ * Serialises a framework's parsed body back to bytes.
  *
  * @throws {EvenkeelError} `invalid_argument` if the owner would parse those bytes to a different body.
  */
-export function chooseEncoder(body: unknown, headers: IncomingHttpHeaders): () => Uint8Array {
+export function encodeBody(body: unknown, headers: IncomingHttpHeaders): Uint8Array {
   const { 'content-type': type = '', 'content-length': length } = headers;
-  if (ArrayBuffer.isView(body)) return () => new Uint8Array(body.buffer, body.byteOffset, body.byteLength);
+  if (ArrayBuffer.isView(body)) return new Uint8Array(body.buffer, body.byteOffset, body.byteLength);
   const isJson = JSON_TYPE.test(type);
   // A string may be the raw text of a JSON body, or the parsed value of a JSON string. The parsed value is
   // shorter than `Content-Length`, as it lacks the quotes.
   if (typeof body === 'string' && (!isJson || length !== undefined)) {
     const isParsed = isJson && Buffer.byteLength(body) < Number(length);
-    return () => Buffer.from(isParsed ? JSON.stringify(body) : body);
+    return Buffer.from(isParsed ? JSON.stringify(body) : body);
   }
-  if (isJson && body !== undefined && typeof body !== 'string')
-    return () => Buffer.from(JSON.stringify(body));
-  if (FORM_TYPE.test(type) && isFlatForm(body)) return () => Buffer.from(formText(body));
+  if (isJson && body !== undefined && typeof body !== 'string') return Buffer.from(JSON.stringify(body));
+  if (FORM_TYPE.test(type) && isFlatForm(body)) return Buffer.from(formText(body));
   const problem =
     body === undefined
       ? 'pass what was read as the option body'

@@ -16,6 +16,7 @@ import {
   type RequestShard,
   type ServeOptions,
 } from './options.ts';
+import { openReception } from './reception.ts';
 import { parseOrigin } from './worker-address.ts';
 import { ServerFront, type Arrival } from './server-front.ts';
 
@@ -30,6 +31,9 @@ export class Servers<Name extends string, State> {
 
   constructor(session: WorkerSession<Name, State>) {
     this.#session = session;
+    if (parseOrigin(session.options.address ?? '') === null) return;
+    const { clock } = session.connecting;
+    unawaited(session.stopped.then(openReception({ clock, knows: (key) => this.gateway.knows(key) })));
   }
 
   /** The gateway. It is created on first use, because it opens a watch of the routes. */
@@ -98,7 +102,7 @@ export class Servers<Name extends string, State> {
     const call = { resource, key, work, options: { ...served, ...route } };
     await ('response' in arrival
       ? gateway.handle(call, request, arrival.response, 'serve')
-      : gateway.handleUpgrade(call, request, arrival.socket, arrival.head));
+      : gateway.handleUpgrade(call, request, arrival.socket, arrival.head, 'serve'));
   }
 
   #checked(found: RequestKey<Name>): RequestRoute<Name> {

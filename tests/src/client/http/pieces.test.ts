@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { parseOrigin } from '../../../../src/client/http/worker-address.ts';
-import { chooseEncoder } from '../../../../src/client/http/parsed-body.ts';
+import { encodeBody } from '../../../../src/client/http/parsed-body.ts';
 import { FrameEnds } from '../../../../src/client/http/web-socket.ts';
 
 function frameOf(length: number): Buffer {
@@ -51,11 +51,11 @@ it.each([
   [FORM, 'a=1&b=x%20y&b=z', { a: '1', b: ['x y', 'z'] }],
   [FORM, 'a%5B%5D=1', { a: ['1'] }],
 ])('a parsed body of %s becomes %s again', (type, sent, parsed) => {
-  const encode = chooseEncoder(parsed, {
+  const bytes = encodeBody(parsed, {
     'content-type': type,
     'content-length': String(Buffer.byteLength(sent)),
   });
-  expect(Buffer.from(encode()).toString()).toBe(sent);
+  expect(Buffer.from(bytes).toString()).toBe(sent);
 });
 
 it.each([
@@ -65,5 +65,5 @@ it.each([
   [FORM, { a: { b: '1' } }],
   [FORM, { a: [] }],
 ])('a body of %s that was read as %j is refused', (type, parsed) => {
-  expect(() => chooseEncoder(parsed, { 'content-type': type })).toThrow('call handle before the parser');
+  expect(() => encodeBody(parsed, { 'content-type': type })).toThrow('call handle before the parser');
 });
