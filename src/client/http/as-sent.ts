@@ -6,12 +6,19 @@ import { KeptBytes } from './kept-bytes.ts';
 /** The longest body that is recorded. It is several times what the usual parsers accept by default. */
 export const MAX_RECORDED_BYTES = 8 * 1024 * 1024;
 
+/** The most that all recordings of the process hold together, and the length up to which a body is recorded all the same. */
+export const ALL_RECORDED_BYTES = { most: 256 * 1024 * 1024, exempt: 64 * 1024 };
+
+let recordedBytes = 0;
+
 interface Recording {
   readonly method: string | undefined;
   readonly url: string | undefined;
   /** The request's former `push`. */
   readonly push: IncomingMessage['push'];
   body: KeptBytes | null;
+  /** The part of `recordedBytes` that this body has. */
+  bytes: number;
   hasEnded: boolean;
 }
 
@@ -25,7 +32,7 @@ export function record(request: Recorded, response: ServerResponse): void {
   const { method, url, push } = request;
   const isTooLong = Number(request.headers['content-length']) > MAX_RECORDED_BYTES;
   const body = hasBody(request) ? new KeptBytes(isTooLong ? 0 : MAX_RECORDED_BYTES) : null;
-  request[RECORDING] = { method, url, push, body, hasEnded: false };
+  request[RECORDING] = { method, url, push, body, bytes: 0, hasEnded: false };
   if (body === null) return;
   // Node hands the body over through `push`, so the stream flows just as it would otherwise.
   request.push = recordChunk;
@@ -34,15 +41,30 @@ export function record(request: Recorded, response: ServerResponse): void {
 
 function recordChunk(this: Recorded, chunk: unknown, encoding?: BufferEncoding): boolean {
   const recording = this[RECORDING]!;
-  if (chunk instanceof Uint8Array) recording.body?.add(chunk);
+  if (chunk instanceof Uint8Array) keep(recording, chunk);
   recording.hasEnded ||= chunk === null;
   return recording.push.call(this, chunk, encoding);
+}
+
+function keep(recording: Recording, chunk: Uint8Array): void {
+  const { most, exempt } = ALL_RECORDED_BYTES;
+  if (recording.body === null) return;
+  if (recordedBytes >= most && recording.bytes + chunk.length > exempt) recording.body = new KeptBytes(0);
+  recording.body.add(chunk);
+  count(recording, recording.body.bytes?.length ?? 0);
+}
+
+function count(recording: Recording, bytes: number): void {
+  recordedBytes += bytes - recording.bytes;
+  recording.bytes = bytes;
 }
 
 /** Frees the recorded body, and records no more of it. */
 export function forgetBody(request: Recorded): void {
   const recording = request[RECORDING];
-  if (recording !== undefined) recording.body = null;
+  if (recording === undefined) return;
+  recording.body = null;
+  count(recording, 0);
 }
 
 /** Returns the whole body as it has arrived, or `null` if it has not ended or is not recorded. */

@@ -60,7 +60,7 @@ export function wrapBody(
   if (recorded === null || ArrayBuffer.isView(parsed)) return parsedBody(request, parsed);
   // The owner refuses too, or else a caller could have middleware change its body twice by making it long.
   const message =
-    `handle: the body of the request has been read, and is longer than ${MAX_RECORDED_BYTES} bytes: ` +
+    `handle: the body of the request has been read, and is longer than ${MAX_RECORDED_BYTES} bytes, or too many long ones were under way: ` +
     'pass the bytes that the caller sent as the option body, or call handle before the parser';
   throw new EvenkeelError('invalid_argument', message);
 }

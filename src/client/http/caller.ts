@@ -111,6 +111,7 @@ export const ANSWERS = {
   notBegun: { code: 'unavailable', message: 'the request has not been processed; send it again' },
   unknown: { code: 'outcome_unknown', message: 'the request may have been processed, but has no answer' },
   notOwner: { code: 'unavailable', message: 'this worker does not own the key' },
+  manyHeaders: { code: 'limit_exceeded', message: 'the request has too many headers' },
   noKey: { code: 'invalid_argument', message: 'the key of the request cannot be read' },
 } as const;
 

@@ -27,7 +27,7 @@ import {
 } from './caller.ts';
 import { Exchange } from './exchange.ts';
 import { Forwarder } from './forwarder.ts';
-import { REFUSED_HEADER, waitOf } from './headers.ts';
+import { MAX_HEADERS, REFUSED_HEADER, waitOf } from './headers.ts';
 import { takeHop, type ReceivedHop } from './hop-proof.ts';
 import { DEFAULT_KEPT_BODY_BYTES, type HandleOptions } from './options.ts';
 import { receiveUpgrade } from './reception.ts';
@@ -184,6 +184,8 @@ export class Gateway<Name extends string, State> {
     const { resource, key, caller, hop, options } = call;
     const { clock } = this.#session.connecting;
     if (hop !== null) this.#session.monitor.requests.hopReceived();
+    else if (caller.request.rawHeaders.length > 2 * MAX_HEADERS)
+      return void answer(caller, 431, ANSWERS.manyHeaders);
     const { timeoutMs = deadlineFor(this.#session.failoverMs) } = options;
     const endMs = clock.now() + (hop === null ? timeoutMs : Math.min(timeoutMs, waitOf(hop.mark)));
     do {

@@ -16,6 +16,9 @@ export const CALLER_HEADER = 'evenkeel-caller';
  */
 export const REFUSED_HEADER = 'evenkeel-refused';
 
+/** Node silently drops the headers after the first 1,000, and a hop adds a few. */
+export const MAX_HEADERS = 990;
+
 /** The hop-by-hop headers, which concern one connection and are not forwarded (RFC 9110, 7.6.1). */
 const HOP_BY_HOP: ReadonlySet<string> = new Set([
   'connection',
@@ -100,6 +103,13 @@ export function nameCaller({ socket, httpVersion }: IncomingMessage, headers: Ou
   headers['x-forwarded-proto'] ??= proto;
 }
 
+/** Adds the proof of a hop. The headers of earlier proxies are left out, since its claim has them. */
+export function addProof(headers: OutgoingHttpHeaders, proof: string): void {
+  for (const name of ['forwarded', 'via', 'x-forwarded-for'])
+    if (name in headers) Reflect.deleteProperty(headers, name);
+  headers[CALLER_HEADER] = proof;
+}
+
 /** Gives headers the caller's spelling and order, which a route can see in `rawHeaders`. */
 export function spelledAsSent(
   { rawHeaders }: IncomingMessage,
@@ -109,6 +119,8 @@ export function spelledAsSent(
   const last = headers['content-disposition'] === undefined ? null : 'content-length';
   const spelled: OutgoingHttpHeaders = {};
   const placed = new Set<string>();
+  // These come first, so that a server with a low `maxHeadersCount` cannot take the hop for a caller.
+  for (const name of [HOP_HEADER, CALLER_HEADER]) if (name in headers) spelled[name] = headers[name];
   for (let at = 0; at < rawHeaders.length; at += 2) {
     const name = rawHeaders[at]!.toLowerCase();
     if (name === last || !Object.hasOwn(headers, name)) continue;

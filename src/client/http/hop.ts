@@ -11,7 +11,7 @@ import { NO_BODY } from './body.ts';
 import { claimOf } from './caller-claim.ts';
 import { breakOff, hasLeft, onEnd, type Caller } from './caller.ts';
 import {
-  CALLER_HEADER,
+  addProof,
   endToEnd,
   forwardedHeaders,
   HOP_HEADER,
@@ -75,7 +75,7 @@ export class Hop {
     const { method, url } = lineAsSent(request);
     const proof = prove(options.hopKey, claimOf(request, body !== NO_BODY));
     if (proof === undefined) nameCaller(request, headers);
-    else headers[CALLER_HEADER] = proof;
+    else addProof(headers, proof);
     const { protocol, hostname, port, servername } = origin;
     const send = protocol === 'https:' ? httpsRequest : httpRequest;
     this.#owner = send({

@@ -67,6 +67,18 @@ function served(listener: RequestListener): Mount {
 const ipOfExpress = served(express().use((request, response) => response.end(request.ip)));
 
 describe("the caller's address", () => {
+  it.each([
+    [{ a: Array(980).fill('1') }, 200],
+    [{ a: Array(1_000).fill('1') }, 431],
+    [{ 'x-forwarded-for': Array(900).fill('10.0.0.1').join(', ') }, 200],
+  ])('is not lost among long headers, case %#', async (headers, status) => {
+    for (const address of await start(ipOfExpress))
+      expect(await ask(address, { headers })).toMatchObject({
+        status,
+        ...(status === 200 && { body: CALLER }),
+      });
+  });
+
   it.each<[string, Mount]>([
     ['Express', ipOfExpress],
     ['Koa', served(new Koa().use((context) => (context.body = context.ip)).callback())],
