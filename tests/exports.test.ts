@@ -36,7 +36,7 @@ const EXPORTS = {
       AppendOptions Appended Attempt Awaitable Broker BrokerAnswers BrokerClientHandlers BrokerClientOptions
       BrokerLog BrokerOptions BrokerStorage BrokerView CertificateMessage Clock CloseOptions Closed
       ConnectionOptions CopyReportMessage DiskHealth DiskSpace DroppedLog EpochStarts ErrorCode ExitOptions
-      FoundLog HandleOptions HistoryPosition IncomingShard Inventory InventoryResource KeyCall KeyShard
+      Follower FoundLog HandleOptions HistoryPosition IncomingShard Inventory InventoryResource KeyCall KeyShard
       KeyedState Lifecycle LoadReportMessage LocalCopy LogId LogStorage Net NewShard NoteName OwnedShard
       Owner Random ReadResult Registration RequestCountsMessage RequestKey RequestRoute RequestShard
       ResourceOptions Router RouterOptions RunOptions RunningCheck SendOptions ServeOptions ServedShard

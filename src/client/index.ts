@@ -57,7 +57,7 @@ export type {
   UpgradeOptions,
 } from './http/options.ts';
 export { connectRouter, type Router, type RouterOptions } from './router/router.ts';
-export type { Target } from './router/routes.ts';
+export type { Follower, Target } from './router/routes.ts';
 export type { Attempt, SendOptions } from './router/send.ts';
 export { startBroker, type Broker } from './kit/start-broker.ts';
 export type { BrokerOptions } from './kit/options.ts';

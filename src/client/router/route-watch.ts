@@ -26,6 +26,8 @@ interface RouteWatchOptions extends Connecting {
   readonly random: Random;
   /** The keys of the resources to watch from the start. With none, the first snapshot has all resources. */
   readonly resources: readonly string[];
+  /** Whether the routes name each shard's copies. Snapshots then come as rows, since runs name only leaders. */
+  readonly copies?: boolean | undefined;
   readonly onChange: () => void;
   /** Called for each failure. `times` counts the failures since a node last accepted the watch. */
   readonly onError: (error: EvenkeelError, times: number) => void;
@@ -135,7 +137,7 @@ export class RouteWatch {
   async #watch(connection: BrokerConnection, endpoint: string): Promise<void> {
     const position = this.#resumePosition();
     const resources = this.#loaded === null && this.#wanted.size === 0 ? [ALL_RESOURCES] : [...this.#wanted];
-    this.#state = position === null ? loading(resources) : { name: 'following' };
+    this.#state = position === null ? this.#loading(resources) : { name: 'following' };
     this.#openedAtMs = this.#options.clock.now();
     this.#listen(connection, endpoint);
     const from = position && {
@@ -144,7 +146,7 @@ export class RouteWatch {
     };
     const answer = await connection.request(
       'watch',
-      { filter: { resources, runs: true }, ...from },
+      { filter: { resources, runs: this.#options.copies !== true }, ...from },
       REQUEST_TIMEOUT_MS,
     );
     this.failoverMs = answer.failoverMs ?? DEFAULT_FAILOVER_MS;
@@ -163,7 +165,7 @@ export class RouteWatch {
   #take(push: BrokerPush): void {
     switch (push.type) {
       case 'watch.resync':
-        if (this.#state.name === 'loading') this.#state = loading(this.#state.resources);
+        if (this.#state.name === 'loading') this.#state = this.#loading(this.#state.resources);
         return;
       case 'watch.snapshot':
         return this.#gather(push);
@@ -182,7 +184,7 @@ export class RouteWatch {
   }
 
   #gather(push: Extract<BrokerPush, { type: 'watch.snapshot' }>): void {
-    const state = this.#state.name === 'loading' ? this.#state : loading(this.#loaded?.resources ?? []);
+    const state = this.#state.name === 'loading' ? this.#state : this.#loading(this.#loaded?.resources ?? []);
     const { resources, routes } = state;
     for (const resource of push.resources ?? []) routes.apply({ kind: 'resource', resource });
     for (const broker of push.brokers) routes.apply({ kind: 'broker', broker });
@@ -199,16 +201,16 @@ export class RouteWatch {
     this.#options.onChange();
   }
 
+  #loading(resources: Iterable<string>): Extract<State, { name: 'loading' }> {
+    return { name: 'loading', resources: new Set(resources), routes: new Routes(this.#options) };
+  }
+
   #failed(error: EvenkeelError): void {
     // The cluster has a different history now, so the next watch must begin with a snapshot.
     if (error.code === 'wrong_cluster') this.#reach(null);
     this.#link.drop();
     this.#options.onError(error, ++this.#failures);
   }
-}
-
-function loading(resources: Iterable<string>): Extract<State, { name: 'loading' }> {
-  return { name: 'loading', resources: new Set(resources), routes: new Routes() };
 }
 
 function positionOf({ revision, stamp }: HistoryPosition): HistoryPosition {

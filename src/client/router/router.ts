@@ -30,6 +30,11 @@ export interface RouterOptions extends ConnectionOptions {
    * use: until then its routes may be out of date.
    */
   readonly resources?: readonly string[] | undefined;
+  /**
+   * Whether each target also has `copyAddress` and `followers`. The router then loads a whole row for each shard, so name
+   * its `resources` in a large cluster.
+   */
+  readonly copies?: boolean | undefined;
   /** How long connecting may take, ms; 10,000 by default. */
   readonly timeoutMs?: number | undefined;
   /**
@@ -71,6 +76,7 @@ const RULES: Rules<RouterOptions> = {
     expected: 'a list of names',
     accepts: (value) => Array.isArray(value) && value.every(TEXT.accepts),
   },
+  copies: FLAG,
   timeoutMs: DURATION,
   onError: FUNCTION,
   random: OBJECT,
@@ -100,6 +106,7 @@ export async function connectRouter(options: RouterOptions = {}): Promise<Router
     ...connecting,
     random: options.random ?? createSystemRandom(),
     resources: resources.map((resource) => keys.add(resource)),
+    copies: options.copies,
     onChange: notify,
     onError(error, times) {
       failures[0] = error;

@@ -32,7 +32,21 @@ export interface Target {
   readonly address: string;
   /** All addresses of the worker or broker, by name. */
   readonly addresses: Readonly<Record<string, string>>;
+  /** With the router's option `copies`: the address of the leader's copy, if that has one of its own. */
+  readonly copyAddress?: string;
+  /** With the router's option `copies`: the followers that are in sync, and whose brokers are up. */
+  readonly followers?: readonly Follower[];
 }
+
+/** A follower of a shard. Its data may be stale, and may include writes that are never acknowledged. */
+export interface Follower extends Pick<Target, 'address' | 'addresses'> {
+  /** The id of its broker, which `address` and `addresses` belong to. */
+  readonly broker: string;
+  /** The address of its copy, if that has one of its own. */
+  readonly copyAddress?: string;
+}
+
+type Copies = Pick<WatchedAssignment, 'inSync' | 'copyAddresses'>;
 
 /** A broker as routes need it. All shards that the broker leads share one such object. */
 interface Leader extends Pick<Target, 'leader' | 'address' | 'addresses'>, ShardOwner {
@@ -57,12 +71,19 @@ interface Table {
    * or that owner fails too.
    */
   readonly hints: Map<number, Owner>;
+  /** The copies of each shard that has a follower in sync or a copy's address. It is `null` unless routes name copies. */
+  readonly copies: Map<number, Copies> | null;
 }
 
 /** The leaders of the shards of some resources, with only the fields that a router needs. */
 export class Routes {
   readonly #tables = new Map<string, Table>();
   readonly #brokers = new Map<string, { current: Leader | null }>();
+  readonly #namesCopies: boolean;
+
+  constructor({ copies = false }: { readonly copies?: boolean | undefined } = {}) {
+    this.#namesCopies = copies;
+  }
 
   has(resource: string): boolean {
     return (this.#tables.get(resource)?.shards ?? 0) > 0;
@@ -77,7 +98,8 @@ export class Routes {
     if (!broker || !isWorthTrying(hint ? null : causeIn(table, resource, shard))) return null;
     if (hint !== undefined && broker.presence !== 'up') return null;
     const { leader, address, addresses } = broker;
-    return { shard, epoch: hint?.epoch ?? table.epochs[shard] ?? 0, leader, address, addresses };
+    const target = { shard, epoch: hint?.epoch ?? table.epochs[shard] ?? 0, leader, address, addresses };
+    return table.copies === null ? target : this.#withCopies(target, table.copies.get(shard));
   }
 
   /**
@@ -174,6 +196,19 @@ export class Routes {
     for (const [resource, table] of earlier.#tables) if (isKept(resource)) this.#tables.set(resource, table);
   }
 
+  #withCopies(target: Target, copies: Copies | undefined): Target {
+    const copyOn = (id: string): Pick<Target, 'copyAddress'> => {
+      const copy = copies?.copyAddresses?.find(({ broker }) => broker === id);
+      return copy === undefined ? {} : { copyAddress: copy.address };
+    };
+    const followers = (copies?.inSync ?? []).flatMap((id): Follower[] => {
+      const broker = this.#brokers.get(id)?.current;
+      if (id === target.leader || broker?.presence !== 'up') return [];
+      return [{ broker: id, address: broker.address, addresses: broker.addresses, ...copyOn(id) }];
+    });
+    return { ...target, ...copyOn(target.leader), followers };
+  }
+
   #assign(row: WatchedAssignment): void {
     const { shard, name = shard, leader, epoch, resourceRevision } = row;
     if (resourceRevision === null) return;
@@ -186,6 +221,7 @@ export class Routes {
     if (cause === null) causes.delete(number);
     else causes.set(number, cause);
     setRoute(table, number, this.#broker(leader), epoch);
+    if (table.copies !== null) setCopies(table.copies, number, row);
   }
 
   #table(resource: string): Table {
@@ -196,6 +232,7 @@ export class Routes {
       epochs: [],
       causes: new Map(),
       hints: new Map(),
+      copies: this.#namesCopies ? new Map() : null,
     };
     this.#tables.set(resource, table);
     return table;
@@ -221,6 +258,12 @@ function setRoute(
   }
   leaders[shard] = leader;
   epochs[shard] = epoch;
+}
+
+function setCopies(copies: Map<number, Copies>, shard: number, { inSync, copyAddresses }: Copies): void {
+  if (copyAddresses !== undefined) copies.set(shard, { inSync, copyAddresses });
+  else if (inSync.length > 1) copies.set(shard, { inSync });
+  else copies.delete(shard);
 }
 
 function causeIn(
