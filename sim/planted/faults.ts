@@ -331,7 +331,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     seeds: 10,
     edits: [
       {
-        file: 'src/client/kit/in-sync.ts',
+        file: 'src/client/replica/in-sync.ts',
         find: 'for (const id of requiredCopies(state)) {',
         replace: 'for (const id of requiredCopies(state).slice(0, 0)) {',
       },
@@ -358,7 +358,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     seeds: 10,
     edits: [
       {
-        file: 'src/client/kit/in-sync.ts',
+        file: 'src/client/replica/in-sync.ts',
         find: '!row.inSync.includes(id) && isWhole(state, id) && mayJoin(id)',
         replace: '!row.inSync.includes(id) && mayJoin(id)',
       },
@@ -427,7 +427,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     only: 'brokerReturnsFirst',
     edits: [
       {
-        file: 'src/client/kit/storage/identity.ts',
+        file: 'src/client/replica/identity.ts',
         find: 'return starts === 0 || stoppedAt === starts;',
         replace: 'return starts >= 0 || stoppedAt === starts;',
       },
@@ -455,7 +455,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     only: 'brokerDeposed',
     edits: [
       {
-        file: 'src/client/kit/confirmer.ts',
+        file: 'src/client/replica/confirmer.ts',
         find: 'return (this.#leasedUntilMs.get(led) ?? 0) <= this.#clock.now();',
         replace: 'return this.#leasedUntilMs.get(led) !== -1;',
       },
@@ -665,7 +665,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     only: 'brokerCut',
     edits: [
       {
-        file: 'src/client/kit/in-sync.ts',
+        file: 'src/client/replica/in-sync.ts',
         find: 'if (id !== state.self) end = Math.min',
         replace: 'if (id !== state.self && state.copies.get(id)?.isAttached !== false) end = Math.min',
       },

@@ -62,7 +62,8 @@ export type { Attempt, SendOptions } from './router/send.ts';
 export { startBroker, type Broker } from './kit/start-broker.ts';
 export type { BrokerOptions } from './kit/options.ts';
 export type { Appended, AppendOptions, ReadResult } from './kit/data-api.ts';
-export type { BrokerLog, LocalCopy } from './kit/broker-options.ts';
+export type { LocalCopy } from './kit/broker-options.ts';
+export type { BrokerLog } from './replica/log.ts';
 export type {
   Awaitable,
   BrokerStorage,

@@ -4,6 +4,7 @@ import type { Clock } from '../../platform/clock.ts';
 import type { Net } from '../../platform/net/net.ts';
 import type { Random } from '../../platform/random.ts';
 import type { TokenSource } from '../connecting/token-source.ts';
+import type { BrokerLog } from '../replica/log.ts';
 import type { BrokerStorage } from './storage/storage.ts';
 
 /** A shard that a broker has begun to lead. */
@@ -79,12 +80,4 @@ export interface ReplicatedBrokerOptions extends Partial<BrokerSettings> {
    * good, or its store failed. It no longer serves or sends anything, but its store may still be closing.
    */
   readonly onStopped?: (reason: Error) => void;
-}
-
-/** Where a broker logs. A logger of pino fits. */
-export interface BrokerLog {
-  /** Logs an ordinary event. */
-  info(fields: Readonly<Record<string, unknown>>, message: string): void;
-  /** Logs a problem that an operator may need to look at. */
-  warn(fields: Readonly<Record<string, unknown>>, message: string): void;
 }

@@ -1,6 +1,5 @@
 import { settingsOf } from '../../../placement/model/broker/broker.ts';
 import { strandedText } from '../../../placement/model/broker/reach.ts';
-import { EvenkeelError, type ErrorCode } from '../../errors.ts';
 import { withPortOf } from '../../platform/net/address.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { firstOf } from '../../platform/text/lists.ts';
@@ -8,38 +7,29 @@ import type { Registration } from '../../protocol/index.ts';
 import type { BrokerClientHandlers } from '../session/broker-client-options.ts';
 import { BrokerClient } from '../session/broker-client.ts';
 import { LoadReporter } from '../session/load-reporter.ts';
-import { AwakeClock } from './awake-clock.ts';
+import { AwakeClock } from '../replica/awake-clock.ts';
 import type { ReplicatedBrokerOptions } from './broker-options.ts';
-import { Confirmer } from './confirmer.ts';
-import { CopyReporter } from './copy-reporter.ts';
+import { Confirmer } from '../replica/confirmer.ts';
+import { CopyReporter, type PositionOf } from '../replica/copy-reporter.ts';
 import { LinkChecks } from './copy/link-checks.ts';
 import { COPY_ADDRESS } from './copy/protocol.ts';
 import { DATA_ADDRESS } from './data-api.ts';
 import { Discards } from './discards.ts';
 import { DATA_TLS_ADDRESS } from './port/data-access.ts';
 import type { BrokerPort } from './port/port.ts';
-import { Reporter } from './reporter.ts';
+import { Reporter } from '../replica/reporter.ts';
 import { stalledAmong, type ServedShards } from './served-shards.ts';
 import { ShardKeeper } from './shard-keeper.ts';
 import { SpaceReporter } from './space-reporter.ts';
 import { StartCheck } from './start-check.ts';
 import type { LogId } from './storage/storage.ts';
-import { adaptStoreCount, type Store } from './storage/store.ts';
+import type { Store } from './storage/store.ts';
+import { adaptStoreCount, storeIdCheck } from '../replica/store-count.ts';
+import { membershipHandlers, RENEWAL_WARNING } from '../replica/membership.ts';
 import { StoreUpkeep } from './store-upkeep.ts';
-import { UncomparedCopies } from './uncompared.ts';
+import { UncomparedCopies } from '../replica/uncompared.ts';
 
 const BLOCKED_CHECK_MS = 500;
-
-/**
- * The refusals of a registration that a retry cannot cure. An operator has to change the broker's options or
- * free capacity.
- */
-const PERMANENT_REFUSALS: ReadonlySet<ErrorCode> = new Set([
-  'invalid_argument',
-  'limit_exceeded',
-  'upgrade_required',
-  'wrong_cluster',
-]);
 
 /** What the parts need from the broker that owns them. */
 interface Owner {
@@ -66,6 +56,7 @@ export class BrokerParts {
   readonly #reporter: Reporter;
   readonly #copyReporter: CopyReporter;
   readonly #upkeep: StoreUpkeep;
+  readonly #checkStoreId: () => void;
   readonly #check: StartCheck;
   readonly #links: LinkChecks;
   /** The brokers that cannot reach this one, as of the last heartbeat. */
@@ -83,11 +74,7 @@ export class BrokerParts {
     const { store, fail } = owner;
     this.#options = options;
     this.#owner = owner;
-    store.identity.onRenewal = () =>
-      log.warn(
-        {},
-        'the data directory is older than the one this broker last registered with: it copies all its shards again',
-      );
+    store.identity.onRenewal = () => log.warn({}, RENEWAL_WARNING);
     const client = (this.client = this.#newClient());
     this.#awake = new AwakeClock(clock);
     this.#withoutLease = new ResettableTimer(clock);
@@ -107,9 +94,10 @@ export class BrokerParts {
     this.keeper = this.#newKeeper();
     const { led, reads } = this.keeper;
     this.#reporter = new Reporter(client, clock, led);
-    this.#copyReporter = new CopyReporter(client, store.records);
+    this.#copyReporter = new CopyReporter(client, () => positionsIn(store.records));
     this.confirmer = new Confirmer(client, clock, led);
     this.#upkeep = new StoreUpkeep({ id, clock, client, storage, store, led, reads, onFailure: fail });
+    this.#checkStoreId = storeIdCheck(id, client, store.identity, fail);
     this.loads = new LoadReporter({
       clock,
       served: () =>
@@ -272,7 +260,7 @@ export class BrokerParts {
       onView: (update) => {
         store.catalog.notice(this.client.view, update);
         this.keeper.update(update);
-        this.#upkeep.checkId();
+        this.#checkStoreId();
       },
       onHeartbeat: ({ term, loadReportMs, checkAwaited = false, checkLinks = [], cutOff = [] }) => {
         this.#noteCutOff(cutOff);
@@ -281,22 +269,23 @@ export class BrokerParts {
         this.#withoutLease.set(this.#endBlockedAppends, this.client.leaseLeftMs);
         if (this.client.hasLease()) onLease?.();
       },
-      onRetry: (error) => onTrouble?.(error),
-      onRefused: (error) => {
-        onTrouble?.(error);
-        // The broker keeps retrying with a cluster that went back in time. Health can then name it, and it
-        // resumes if the nodes' newest disks return.
-        const { reason } = error.data;
-        if (reason === 'exiting' || (PERMANENT_REFUSALS.has(error.code) && reason !== 'went_back'))
-          fail(error);
-        else log.warn({ code: error.code }, error.message);
-      },
-      onReplaced: () => {
-        const message = `another process has registered as broker ${id}: stop it, or start this one with an id of its own`;
-        fail(new EvenkeelError('stale_incarnation', message));
-      },
+      ...membershipHandlers({ id, log, onTrouble, fail }),
     };
   }
+}
+
+function positionsIn(records: Store['records']): PositionOf {
+  let aside: ReadonlySet<string> | undefined;
+  return ({ shard, resourceRevision }) => {
+    const log = records.get(shard);
+    const end = log?.resourceRevision === resourceRevision && !log.isEmpty ? log.end : 0;
+    aside ??= new Set(records.dropped.map((each) => `${each.shard} ${each.resourceRevision}`));
+    return {
+      end,
+      lastEpoch: log?.epochBefore(end) ?? 0,
+      hasAside: aside.has(`${shard} ${resourceRevision}`),
+    };
+  };
 }
 
 function buildRegistration(options: ReplicatedBrokerOptions, bound: string): Registration {

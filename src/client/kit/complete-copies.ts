@@ -1,4 +1,4 @@
-import type { InSyncState } from './in-sync.ts';
+import type { InSyncState } from '../replica/in-sync.ts';
 
 interface Known {
   /** The copy has every record below this offset that this broker has acknowledged. */

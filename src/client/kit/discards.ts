@@ -2,17 +2,12 @@ import type { Clock } from '../../platform/clock.ts';
 import { MAX_KEPT_SHARDS, type DiscardMessage, type KeptMessage } from '../../protocol/index.ts';
 import type { BrokerClient } from '../session/broker-client.ts';
 import { SHARDS_PER_REQUEST } from '../session/broker-connection.ts';
-import { SendQueue } from '../session/send-queue.ts';
-import type { BrokerLog } from './broker-options.ts';
+import { DiscardQuestions } from '../replica/discard-questions.ts';
+import type { BrokerLog } from '../replica/log.ts';
 import type { ShardLog } from './storage/shard-log.ts';
 import type { ShardLogs } from './storage/shard-logs.ts';
 import type { DroppedLog } from './storage/storage.ts';
 import type { Store } from './storage/store.ts';
-
-interface Question {
-  readonly copy: DiscardMessage;
-  readonly answer: (keep: boolean) => void;
-}
 
 /**
  * The only way in which a broker gives up records. Before it cuts or drops a copy, it asks the cluster
@@ -24,9 +19,7 @@ export class Discards {
   readonly #records: ShardLogs;
   readonly #catalog: Store['catalog'];
   readonly #log: BrokerLog;
-  readonly #queue: SendQueue;
-  /** For each shard, the questions to the cluster that have no answer yet. */
-  readonly #open = new Map<string, readonly Question[]>();
+  readonly #questions: DiscardQuestions;
   /** The copies that this process has set aside to keep, but that the storage does not list as kept. */
   readonly #unlisted: DroppedLog[] = [];
 
@@ -39,7 +32,7 @@ export class Discards {
     this.#records = records;
     this.#catalog = catalog;
     this.#log = log;
-    this.#queue = new SendQueue(client, clock, (shards) => this.#send(shards));
+    this.#questions = new DiscardQuestions(client, clock);
   }
 
   /**
@@ -47,13 +40,9 @@ export class Discards {
    */
   async mustKeep(log: ShardLog, why: Pick<DiscardMessage, 'cut'> = {}): Promise<boolean> {
     await log.idle();
-    const { shard, isEmpty } = log;
+    const { isEmpty } = log;
     if (isEmpty || log.wasKept) return !isEmpty;
-    const copy = { ...this.#describe(log), ...why };
-    return new Promise((answer) => {
-      this.#open.set(shard, [...(this.#open.get(shard) ?? []), { copy, answer }]);
-      this.#queue.add(shard);
-    });
+    return this.#questions.mustKeep({ ...this.#describe(log), ...why });
   }
 
   /** Takes the shard's log out of use. Unless `keep` is set, the storage deletes the log later. */
@@ -97,7 +86,7 @@ export class Discards {
 
   /** Called with every heartbeat that got a response. */
   beat(): void {
-    this.#queue.flushSoon();
+    this.#questions.beat();
     this.#report();
   }
 
@@ -105,25 +94,6 @@ export class Discards {
     const { shard, resourceRevision, end } = log;
     const unleased = this.#catalog.isUnleased(log);
     return { shard, resourceRevision, lastEpoch: log.epochBefore(end), end, ...(unleased && { unleased }) };
-  }
-
-  #send(shards: readonly string[]): Promise<void> | null {
-    const questions = shards.flatMap((shard) => this.#open.get(shard)?.slice(0, 1) ?? []);
-    if (questions.length === 0) return null;
-    return this.#client.reportDiscards(questions.map(({ copy }) => copy)).then((keep) => {
-      for (const question of questions) this.#answer(question, keep.has(question.copy.shard));
-    });
-  }
-
-  #answer(question: Question, keep: boolean): void {
-    const { shard } = question.copy;
-    const later = this.#open.get(shard)?.filter((each) => each !== question) ?? [];
-    if (later.length === 0) this.#open.delete(shard);
-    else {
-      this.#open.set(shard, later);
-      this.#queue.add(shard);
-    }
-    question.answer(keep);
   }
 
   #report(): void {

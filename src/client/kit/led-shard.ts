@@ -10,7 +10,7 @@ import type { Leader } from './copy/follower.ts';
 import { Followers } from './copy/followers.ts';
 import { Pacer } from './copy/pacer.ts';
 import type { SendToCopy } from './copy/protocol.ts';
-import type { GoneFollowers } from './gone-followers.ts';
+import type { GoneFollowers } from '../replica/gone-followers.ts';
 import {
   afterEvent,
   isWhole,
@@ -21,8 +21,9 @@ import {
   setToReport,
   type InSyncEvent,
   type InSyncState,
-} from './in-sync.ts';
-import { Opening } from './opening.ts';
+} from '../replica/in-sync.ts';
+import type { Leadership } from '../replica/leadership.ts';
+import { Opening } from '../replica/opening.ts';
 import { ReadRounds, type RoundHost } from './read-rounds.ts';
 import { listHeirs, type Standing } from './resignation.ts';
 import type { ShardLog } from './storage/shard-log.ts';
@@ -67,7 +68,7 @@ interface LedShardOptions extends Pick<Leader, 'log' | 'clock' | 'reads' | 'copy
  * acknowledges those that every required copy has on disk. `AppendQueue` writes the records, `Followers`
  * sends them to the copies, and `InSyncState` decides which copies are required.
  */
-export class LedShard {
+export class LedShard implements Leadership {
   /** The epoch that new records are stamped with. */
   readonly recordEpoch: number;
   readonly log: ShardLog;
@@ -465,7 +466,11 @@ export class LedShard {
     if (this.hasResigned || heirs.length > 0) return this.#resign(heirs);
     for (const copy of [...this.#withoutRoom, ...this.#cutOffFromFence()])
       if (this.#canSpare(copy)) this.#take({ type: 'refuses', copy, nowMs: this.#clock.now() });
-    const change = setToReport(this.#state, this.#clock.now(), (id) => this.#mayJoin(id));
+    const change = setToReport(
+      this.#state,
+      this.#clock.now(),
+      (id) => isWhole(this.#state, id) && this.#mayJoin(id),
+    );
     if (change !== null && this.#state.row.inSync.some((id) => !change.includes(id)))
       this.#complete.noteInSync(this.#state);
     for (const id of change === null ? [] : this.#state.row.inSync)

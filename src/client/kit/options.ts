@@ -12,7 +12,7 @@ import {
   type Rule,
   type Rules,
 } from '../connecting/option-checks.ts';
-import type { BrokerLog } from './broker-options.ts';
+import type { BrokerLog } from '../replica/log.ts';
 import type { AppendOptions } from './data-api.ts';
 import type { BrokerStorage } from './storage/storage.ts';
 

@@ -3,8 +3,8 @@ import { logGiveUp } from '../../platform/give-up.ts';
 import { CLOSE } from '../../platform/net/close-codes.ts';
 import type { Listener, Route } from '../../platform/net/net.ts';
 import { Semaphore } from '../../platform/semaphore.ts';
-import { sleep } from '../../platform/waits.ts';
 import { asError } from '../../platform/thrown.ts';
+import { leaveCluster, whyCopiesAreNotReady } from '../replica/membership.ts';
 import type { CloseOptions } from '../session/shutdown.ts';
 import type { LocalCopy, ReplicatedBrokerOptions } from './broker-options.ts';
 import { BrokerParts } from './broker-parts.ts';
@@ -27,9 +27,6 @@ import { BrokerPort } from './port/port.ts';
 import { MAX_RUNNING_READS } from './read-turns.ts';
 import { ServedShards } from './served-shards.ts';
 import { openStore, type Store } from './storage/store.ts';
-
-/** How often a broker that drains before it leaves asks whether it is empty, ms. */
-const LEAVE_POLL_MS = 500;
 
 interface Running {
   readonly store: Store;
@@ -145,16 +142,10 @@ export class ReplicatedBroker {
    */
   async leave(options: { readonly drain: boolean }): Promise<void> {
     const { clock, log } = this.#options;
-    while (this.#parts !== null) {
-      try {
-        if ((await this.#parts.client.leave(options.drain, { quiesce: this.#parts.quiesce })) === 'left')
-          break;
-      } catch (error) {
-        if (!options.drain && this.incarnation === null) break;
-        log.warn({ error: String(error) }, 'could not ask the cluster to leave; trying again');
-      }
-      await sleep(clock, LEAVE_POLL_MS);
-    }
+    const parts = this.#parts;
+    const isRunning = (): boolean => this.#parts !== null;
+    if (parts !== null)
+      await leaveCluster(parts.client, { ...options, clock, log, quiesce: parts.quiesce, isRunning });
     await this.stop();
   }
 
@@ -178,10 +169,7 @@ export class ReplicatedBroker {
     const needsNone = rows.length > 0 && rows.every(({ exclusive }) => exclusive === false);
     if (client === undefined || !(client.hasLease() || (needsNone && client.mayServeWithoutLease)))
       return 'the broker has no lease';
-    if (!client.isViewCurrent) return 'the broker does not know its shards yet';
-    const { id } = this.#options;
-    const behind = rows.filter(({ inSync, move }) => !inSync.includes(id) && move?.to !== id);
-    return behind.length === 0 ? null : `copies not in sync: ${behind.length} of ${rows.length}`;
+    return whyCopiesAreNotReady(this.#options.id, client);
   }
 
   /** The ids of the shards that `shards` lists. */

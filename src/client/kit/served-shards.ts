@@ -2,7 +2,7 @@ import { EvenkeelError } from '../../errors.ts';
 import type { BrokerClient } from '../session/broker-client.ts';
 import type { LoadReporter } from '../session/load-reporter.ts';
 import type { UnservedShard } from '../session/unserved-report.ts';
-import type { Confirmer } from './confirmer.ts';
+import type { Confirmer } from '../replica/confirmer.ts';
 import type { DataHost } from './data-api.ts';
 import type { LedShard } from './led-shard.ts';
 

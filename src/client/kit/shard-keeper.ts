@@ -10,7 +10,7 @@ import { CopyBudget } from './copy/budget.ts';
 import { COPY_ADDRESS } from './copy/protocol.ts';
 import { CopySink, type Cut } from './copy/sink.ts';
 import type { Discards } from './discards.ts';
-import { GoneFollowers } from './gone-followers.ts';
+import { GoneFollowers } from '../replica/gone-followers.ts';
 import { LedShard } from './led-shard.ts';
 import type { Standing } from './resignation.ts';
 import type { Catalog } from './storage/catalog.ts';
@@ -20,7 +20,7 @@ import type { ShardLogs } from './storage/shard-logs.ts';
 import { refusesAppends } from './storage/space.ts';
 import type { StartCheck } from './start-check.ts';
 import type { DiskSpace } from './storage/storage.ts';
-import type { UncomparedCopies } from './uncompared.ts';
+import type { UncomparedCopies } from '../replica/uncompared.ts';
 
 export interface ShardKeeperOptions {
   readonly self: string;

@@ -1,5 +1,5 @@
 import type { Clock } from '../../platform/clock.ts';
-import type { BrokerLog } from './broker-options.ts';
+import type { BrokerLog } from '../replica/log.ts';
 import { judgeSpace, refusesAppends } from './storage/space.ts';
 import type { BrokerStorage } from './storage/storage.ts';
 

@@ -1,16 +1,14 @@
 import { MAX_STOPPING_MS } from '../../../placement/model/broker/shutdown.ts';
-import { EvenkeelError } from '../../errors.ts';
 import { lazyNet } from '../../platform/net/lazy-net.ts';
 import { createSystemRandom } from '../../platform/random.ts';
-import { within } from '../../platform/waits.ts';
 import { resolveConnecting } from '../connecting/connection-options.ts';
 import { checkOptions, FLAG, wholeNumber } from '../connecting/option-checks.ts';
 import type { Appended, AppendOptions, ReadResult } from './data-api.ts';
 import { checkAppendOptions, checkBrokerOptions, type BrokerOptions } from './options.ts';
-import type { BrokerLog, LocalCopy } from './broker-options.ts';
+import { createWarningLog } from '../replica/log.ts';
+import { Joining } from '../replica/membership.ts';
+import type { LocalCopy } from './broker-options.ts';
 import { ReplicatedBroker } from './replicated-broker.ts';
-
-const DEFAULT_JOIN_MS = 10_000;
 
 /** A running replicated broker. `startBroker` returns it. Shards go by their present names, such as `stream:orders/3`. */
 export interface Broker {
@@ -79,11 +77,9 @@ export interface Broker {
  */
 export async function startBroker(options: BrokerOptions): Promise<Broker> {
   checkBrokerOptions(options);
-  const { id, timeoutMs = DEFAULT_JOIN_MS, log = createWarningLog(id) } = options;
+  const { id, timeoutMs, log = createWarningLog(id) } = options;
   const { net: controlNet, ...connecting } = resolveConnecting(options);
-  const joined = settable<null>();
-  const stopped = settable<Error | null>();
-  let trouble = new EvenkeelError('unreachable', 'no node has answered');
+  const joining = new Joining();
   const broker = new ReplicatedBroker({
     ...options,
     ...connecting,
@@ -94,20 +90,12 @@ export async function startBroker(options: BrokerOptions): Promise<Broker> {
     copyRate: options.copyRate ?? Infinity,
     dataApi: options.dataApi ?? false,
     log,
-    onLease: () => joined.set(null),
-    onTrouble: (error) => (trouble = error),
-    onStopped: stopped.set,
+    onLease: joining.onLease,
+    onTrouble: joining.onTrouble,
+    onStopped: joining.onStopped,
   });
   const { address } = await broker.start();
-  const failure = await within(
-    connecting.clock,
-    timeoutMs,
-    Promise.race([joined.value, stopped.value]),
-    () => {
-      const message = `broker ${id} could not join within ${timeoutMs} ms: ${trouble.message}`;
-      return new EvenkeelError(trouble.code, message, trouble.data);
-    },
-  );
+  const failure = await joining.failure(id, connecting.clock, timeoutMs);
   if (failure !== null) {
     await broker.stop();
     throw failure;
@@ -116,7 +104,7 @@ export async function startBroker(options: BrokerOptions): Promise<Broker> {
   return {
     id,
     address,
-    stopped: stopped.value.then(async (reason) => {
+    stopped: joining.stopped.then(async (reason) => {
       if (reason === null) return null;
       log.warn({}, `the broker has stopped: ${reason.message}`);
       // The same failure may keep the storage from closing, so that error is ignored.
@@ -135,28 +123,12 @@ export async function startBroker(options: BrokerOptions): Promise<Broker> {
     async close(how = {}) {
       checkOptions('close', how, { timeoutMs: wholeNumber(0, MAX_STOPPING_MS) });
       await (closing ??= broker.close(how));
-      stopped.set(null);
+      joining.onStopped(null);
     },
     async leave(how = {}) {
       checkOptions('leave', how, { drain: FLAG });
       await broker.leave({ drain: how.drain ?? true });
-      stopped.set(null);
-    },
-  };
-}
-
-function settable<T>(): { readonly value: Promise<T>; readonly set: (value: T) => void } {
-  let set: (value: T) => void = () => {};
-  const value = new Promise<T>((resolve) => (set = resolve));
-  return { value, set };
-}
-
-function createWarningLog(id: string): BrokerLog {
-  return {
-    info: () => {},
-    warn(fields, message) {
-      const details = Object.keys(fields).length === 0 ? '' : ` ${JSON.stringify(fields)}`;
-      process.stderr.write(`evenkeel: broker ${id}: ${message}${details}\n`);
+      joining.onStopped(null);
     },
   };
 }

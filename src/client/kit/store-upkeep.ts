@@ -1,7 +1,7 @@
 import type { Clock } from '../../platform/clock.ts';
 import type { SyncTimes } from '../../platform/disk/sync-times.ts';
 import type { BrokerClient } from '../session/broker-client.ts';
-import { REPLICA_LAG_MS } from './in-sync.ts';
+import { REPLICA_LAG_MS } from '../replica/in-sync.ts';
 import type { LedShard } from './led-shard.ts';
 import type { BrokerStorage } from './storage/storage.ts';
 import type { Store } from './storage/store.ts';
@@ -22,13 +22,11 @@ interface StoreUpkeepOptions {
 }
 
 /**
- * Maintains a running broker's store: it saves the notes, lets the storage delete old logs, reports the
- * disk's health, and renews the store id.
+ * Maintains a running broker's store: it saves the notes, lets the storage delete old logs, and reports the
+ * disk's health.
  */
 export class StoreUpkeep {
   readonly #options: StoreUpkeepOptions;
-  /** The incarnation in which the store last took a new id. */
-  #renewedAfter = 0;
   #isTidying = false;
   #fullAtMs = -Infinity;
 
@@ -44,20 +42,6 @@ export class StoreUpkeep {
     store.catalog.beat();
     this.#reportDisk();
     this.#tidy();
-  }
-
-  /**
-   * Renews the store id and registers again if the cluster has recorded none. That means that the store was
-   * rolled back or cloned, so none of its copies counts as in sync. With the new id, what the broker copies
-   * from now on counts again.
-   */
-  checkId(): void {
-    const { id, client, store, onFailure } = this.#options;
-    const row = client.view.brokers.get(id);
-    if (row === undefined || row.incarnation !== client.incarnation || row.storeId !== null) return;
-    if (row.incarnation === this.#renewedAfter) return;
-    this.#renewedAfter = row.incarnation;
-    store.identity.renew().then(() => client.registerAgain(), onFailure);
   }
 
   /**

@@ -6,7 +6,7 @@ import {
   type InSyncEvent,
   type InSyncRow,
   type InSyncState,
-} from '../../../src/client/kit/in-sync.ts';
+} from '../../../src/client/replica/in-sync.ts';
 
 export const LEADER = 'l';
 export const FOLLOWERS = ['x', 'y'] as const;

@@ -1,7 +1,7 @@
 import type { SyncTimes } from '../../../platform/disk/sync-times.ts';
 import { ResettableTimer } from '../../../platform/resettable-timer.ts';
 import type { WatchedAssignment } from '../../../protocol/index.ts';
-import { REPLICA_LAG_MS, type InSyncEvent } from '../in-sync.ts';
+import { REPLICA_LAG_MS, type InSyncEvent } from '../../replica/in-sync.ts';
 import type { ShardLog } from '../storage/shard-log.ts';
 import { bytesOf, fitting } from '../storage/sizes.ts';
 import type { StoredRecord } from '../storage/storage.ts';

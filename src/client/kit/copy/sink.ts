@@ -15,7 +15,7 @@ import {
   type LeadMessage,
 } from './protocol.ts';
 import { differ, type Digests } from '../storage/digest.ts';
-import type { UncomparedCopies } from '../uncompared.ts';
+import type { UncomparedCopies } from '../../replica/uncompared.ts';
 import type { ShardLog } from '../storage/shard-log.ts';
 
 const codec = brokerCodec(MSGPACK_SUBPROTOCOL);

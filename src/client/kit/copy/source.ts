@@ -5,7 +5,7 @@ import { CLOSE } from '../../../platform/net/close-codes.ts';
 import { Link } from './link.ts';
 import { Outbox } from './outbox.ts';
 import type { FollowMessage } from './protocol.ts';
-import type { GoneFollowers } from '../gone-followers.ts';
+import type { GoneFollowers } from '../../replica/gone-followers.ts';
 import type { LedShard } from '../led-shard.ts';
 
 const codec = brokerCodec(MSGPACK_SUBPROTOCOL);

@@ -1,16 +1,14 @@
 import { splitShard } from '../../../../placement/model/fields/names.ts';
-import { hasWorkerLabel } from '../../../../placement/model/broker/workers.ts';
+import { inventoryOf, knownIn, type Known } from '../../replica/inventory.ts';
 import type { BrokerView, ViewUpdate } from '../../session/broker-view.ts';
-import type { Inventory, InventoryResource } from '../../../protocol/index.ts';
+import type { Inventory } from '../../../protocol/index.ts';
 import { Acknowledged, type Mark } from './acknowledged.ts';
 import type { ShardLog } from './shard-log.ts';
 import type { ShardLogs } from './shard-logs.ts';
 import type { BrokerStorage, LogId } from './storage.ts';
-import { SerialQueue } from './serial-queue.ts';
+import { SerialQueue } from '../../replica/serial-queue.ts';
 
 const FORMAT_VERSION = 1;
-
-type Known = Pick<Inventory, 'brokers' | 'resources'>;
 
 interface Saved extends Known {
   readonly unleased: readonly LogId[];
@@ -145,15 +143,14 @@ export class Catalog {
 
   /** Implements `StoreCount.inventory`. */
   async inventory(view: BrokerView, records: ShardLogs): Promise<Inventory> {
-    const { brokers, resources } = view.revision > 0 ? knownIn(view) : await load(this.#storage);
+    const known = view.revision > 0 ? knownIn(view) : await load(this.#storage);
     const copies = records.shards.flatMap((shard) => {
       const log = records.get(shard);
       return log
         ? [{ shard, resourceRevision: log.resourceRevision, lastEpoch: log.epochBefore(log.end) }]
         : [];
     });
-    const ofLogs = copies.map(({ shard, resourceRevision }) => resourceOf(shard, resourceRevision));
-    return { brokers, resources: merged([...resources, ...ofLogs]), copies };
+    return inventoryOf(known, copies);
   }
 }
 
@@ -172,54 +169,4 @@ async function load(storage: BrokerStorage): Promise<Saved> {
     // The note is missing or damaged, and counts as empty.
   }
   return { brokers: [], resources: [], unleased: [], acknowledged: [] };
-}
-
-function knownIn({ brokers, assignments }: BrokerView): Known {
-  const resources: InventoryResource[] = [];
-  for (const {
-    shard,
-    name,
-    resourceRevision,
-    replicas,
-    move,
-    minInSync,
-    exclusive,
-  } of assignments.values()) {
-    if (resourceRevision === null) continue;
-    resources.push({
-      ...resourceOf(shard, resourceRevision),
-      replicationFactor: Math.max(1, replicas.length - Number(move !== null && move.drops !== null)),
-      name: splitShard(name ?? shard).resource,
-      ...(minInSync !== undefined && { minInSync }),
-      ...(exclusive === false && { exclusive }),
-    });
-  }
-  const present = [...brokers.values()].filter(
-    ({ lifecycle, labels }) => lifecycle !== 'left' && !hasWorkerLabel(labels),
-  );
-  // Brokers in an in-sync set are included even if they have left, since one may have the last in-sync copy.
-  const inSync = [...assignments.values()].flatMap((row) => row.inSync);
-  const ids = new Set([...present.map(({ id }) => id), ...inSync]);
-  return { brokers: [...ids], resources: merged(resources) };
-}
-
-/** Returns the smallest resource that could contain this shard. */
-function resourceOf(shard: string, resourceRevision: number): InventoryResource {
-  const { resource, number } = splitShard(shard);
-  return { id: resource, resourceRevision, shards: number + 1, replicationFactor: 1 };
-}
-
-/** Merges the items that describe the same creation of a resource, and keeps the highest counts. */
-function merged(resources: readonly InventoryResource[]): InventoryResource[] {
-  const byCreation = new Map<string, InventoryResource>();
-  for (const next of resources) {
-    const key = `${next.id} ${next.resourceRevision}`;
-    const first = byCreation.get(key) ?? next;
-    byCreation.set(key, {
-      ...first,
-      shards: Math.max(first.shards, next.shards),
-      replicationFactor: Math.max(first.replicationFactor, next.replicationFactor),
-    });
-  }
-  return [...byCreation.values()];
 }

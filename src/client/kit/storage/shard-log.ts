@@ -2,7 +2,7 @@ import { EvenkeelError } from '../../../errors.ts';
 import { computeDigests, tailStart, type Digests } from './digest.ts';
 import { epochBefore, epochsBelow, epochsFrom, epochsWith } from './epochs.ts';
 import type { Awaitable, EpochStarts, FoundLog, LogStorage, StoredRecord } from './storage.ts';
-import { SerialQueue } from './serial-queue.ts';
+import { SerialQueue } from '../../replica/serial-queue.ts';
 import { bytesOf, fitting, MAX_RECORDS_PER_APPEND } from './sizes.ts';
 
 /**

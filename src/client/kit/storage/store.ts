@@ -1,8 +1,7 @@
 import type { Clock } from '../../../platform/clock.ts';
-import type { StoreCount } from '../../session/store-count.ts';
 import { Catalog } from './catalog.ts';
-import { StoreIdentity, type StoreOwner } from './identity.ts';
-import { Seen } from './seen.ts';
+import { StoreIdentity, type StoreOwner } from '../../replica/identity.ts';
+import { Seen } from '../../replica/seen.ts';
 import { ShardLogs, withEpochs } from './shard-logs.ts';
 import { StorageTurns } from './storage-turns.ts';
 import type { BrokerStorage, FoundLog } from './storage.ts';
@@ -51,32 +50,4 @@ export async function openStore(
     await storage.close?.();
     throw error;
   }
-}
-
-/** Adapts a store to the `StoreCount` with which the broker registers. */
-export function adaptStoreCount(
-  { identity, seen, records }: Store,
-  restoring: Pick<StoreCount, 'inventory' | 'keep' | 'replaced'>,
-): StoreCount {
-  return {
-    ...restoring,
-    get storeId() {
-      return identity.storeId;
-    },
-    get lineage() {
-      return identity.lineage;
-    },
-    get seen() {
-      return seen.in(identity.lineage);
-    },
-    get hasRecords() {
-      return records.hasRecords;
-    },
-    count: (registered) => identity.count(registered),
-    takeBack: () => identity.takeBack(),
-    join: (lineage) => identity.join(lineage),
-    see(position) {
-      if (identity.lineage !== null) seen.see({ lineage: identity.lineage, position });
-    },
-  };
 }

@@ -1,5 +1,5 @@
 import type { IdentityFile } from '../../../../src/broker/store/identity.ts';
-import { StoreIdentity } from '../../../../src/client/kit/storage/identity.ts';
+import { StoreIdentity } from '../../../../src/client/replica/identity.ts';
 import type { Random } from '../../../../src/platform/random.ts';
 
 /** The identity in a file, as the kit counts with it. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { REPLICA_LAG_MS } from '../../../../src/client/kit/in-sync.ts';
+import { REPLICA_LAG_MS } from '../../../../src/client/replica/in-sync.ts';
 import {
   actions,
   answer,

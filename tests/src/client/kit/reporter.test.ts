@@ -4,11 +4,11 @@ import type {
   ShardReportMessage,
   WatchedAssignment,
 } from '../../../../src/protocol/messages.ts';
-import { Confirmer } from '../../../../src/client/kit/confirmer.ts';
+import { Confirmer } from '../../../../src/client/replica/confirmer.ts';
 import { LedShard } from '../../../../src/client/kit/led-shard.ts';
 import { SyncTimes } from '../../../../src/platform/disk/sync-times.ts';
 import { RecordStore } from '../../../../src/broker/store/record-store.ts';
-import { Reporter } from '../../../../src/client/kit/reporter.ts';
+import { Reporter } from '../../../../src/client/replica/reporter.ts';
 import type { BrokerClient } from '../../../../src/client/index.ts';
 import { BrokerWorld } from '../../../support/worlds/broker-world.ts';
 import { assignment } from '../../../support/rows.ts';

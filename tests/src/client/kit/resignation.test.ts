@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { CompleteCopies } from '../../../../src/client/kit/complete-copies.ts';
-import { openInSync } from '../../../../src/client/kit/in-sync.ts';
+import { openInSync } from '../../../../src/client/replica/in-sync.ts';
 import { listHeirs } from '../../../../src/client/kit/resignation.ts';
 import { assignment } from '../../../support/rows.ts';
 

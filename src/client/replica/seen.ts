@@ -1,6 +1,6 @@
-import { EvenkeelError } from '../../../errors.ts';
-import type { HistoryPosition } from '../../../protocol/index.ts';
-import type { BrokerStorage } from './storage.ts';
+import { EvenkeelError } from '../../errors.ts';
+import type { HistoryPosition } from '../../protocol/index.ts';
+import type { Notes } from './notes.ts';
 import { SerialQueue } from './serial-queue.ts';
 
 /**
@@ -17,13 +17,13 @@ export interface StoredPosition {
  * change, so no record on disk is newer than the stored position.
  */
 export class Seen {
-  readonly #storage: BrokerStorage;
+  readonly #storage: Notes;
   readonly #queue = new SerialQueue();
   #newest: StoredPosition | null;
   #saved: StoredPosition | null;
 
   /** @throws `corrupt` */
-  constructor(storage: BrokerStorage, text: string | null) {
+  constructor(storage: Notes, text: string | null) {
     this.#storage = storage;
     try {
       this.#saved = JSON.parse(text ?? 'null') as StoredPosition | null;

@@ -1,6 +1,6 @@
-import { EvenkeelError } from '../../../errors.ts';
-import type { Random } from '../../../platform/random.ts';
-import type { BrokerStorage } from './storage.ts';
+import { EvenkeelError } from '../../errors.ts';
+import type { Random } from '../../platform/random.ts';
+import type { Notes } from './notes.ts';
 import { SerialQueue } from './serial-queue.ts';
 
 const STORE_ID_WORDS = 4;
@@ -25,8 +25,6 @@ export interface StoreOwner {
   readonly clusterId: string;
   readonly id: string;
 }
-
-type Notes = Pick<BrokerStorage, 'load' | 'save'>;
 
 /**
  * The owner of a store, and the store id and start count with which the broker registers. The count rises

@@ -214,15 +214,17 @@ export function mayLeaveAtOnce(state: InSyncState, copy: string, minInSync: numb
  * If a report is lost, the copies that it added stay required until the generation changes. So the leader
  * proposes them again, even if they lag by now. That is safe: they were required all along, so none lacks an
  * acknowledged record. Once they count as in sync, the leader can remove one that lags.
+ *
+ * @param mayJoin Whether a copy that is out of sync may join. It must lack no acknowledged record.
  */
 export function setToReport(
   state: InSyncState,
   nowMs: number,
-  mayJoin = (_copy: string): boolean => true,
+  mayJoin = (copy: string): boolean => isWhole(state, copy),
 ): readonly string[] | null {
   const { row, self, underWay, perhapsAdded } = state;
   if (underWay !== null) return null;
-  const added = row.replicas.filter((id) => !row.inSync.includes(id) && isWhole(state, id) && mayJoin(id));
+  const added = row.replicas.filter((id) => !row.inSync.includes(id) && mayJoin(id));
   const kept = row.inSync.filter((id) => id === self || lagMs(state, id, nowMs) <= REPLICA_LAG_MS);
   if (added.length > 0 || kept.length < row.inSync.length) return [...kept, ...added];
   return perhapsAdded.length > 0 ? requiredCopies(state) : null;

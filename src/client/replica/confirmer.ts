@@ -1,12 +1,12 @@
 import type { Clock } from '../../platform/clock.ts';
 import type { BrokerClient } from '../session/broker-client.ts';
 import { SendQueue } from '../session/send-queue.ts';
-import type { LedShard } from './led-shard.ts';
+import type { Leadership } from './leadership.ts';
 
 interface Confirmed {
   readonly shard: string;
   readonly generation: number;
-  readonly led: LedShard;
+  readonly led: Leadership;
 }
 
 /**
@@ -16,15 +16,15 @@ interface Confirmed {
 export class Confirmer {
   readonly #client: BrokerClient;
   readonly #clock: Clock;
-  readonly #led: ReadonlyMap<string, LedShard>;
+  readonly #led: ReadonlyMap<string, Leadership>;
   readonly #queue: SendQueue;
   readonly #waiting = new Set<string>();
   /** For each shard, the generation in a confirmation that has no result yet. */
   readonly #underWay = new Map<string, number>();
   /** For each leadership that has been confirmed, until when an earlier leader may have a lease. */
-  readonly #leasedUntilMs = new WeakMap<LedShard, number>();
+  readonly #leasedUntilMs = new WeakMap<Leadership, number>();
 
-  constructor(client: BrokerClient, clock: Clock, led: ReadonlyMap<string, LedShard>) {
+  constructor(client: BrokerClient, clock: Clock, led: ReadonlyMap<string, Leadership>) {
     this.#client = client;
     this.#clock = clock;
     this.#led = led;
@@ -37,7 +37,7 @@ export class Confirmer {
   }
 
   /** Whether the leases of all earlier leaders of an active shard have ended. */
-  isSoleOwner(led: LedShard): boolean {
+  isSoleOwner(led: Leadership): boolean {
     return (this.#leasedUntilMs.get(led) ?? 0) <= this.#clock.now();
   }
 

@@ -2,10 +2,10 @@ import type { Clock } from '../../platform/clock.ts';
 import type { ShardReportMessage } from '../../protocol/index.ts';
 import type { BrokerClient } from '../session/broker-client.ts';
 import { SendQueue } from '../session/send-queue.ts';
-import type { LedShard } from './led-shard.ts';
+import type { Leadership } from './leadership.ts';
 
 interface SentReport {
-  readonly led: LedShard;
+  readonly led: Leadership;
   readonly message: ShardReportMessage;
 }
 
@@ -16,12 +16,12 @@ interface SentReport {
  */
 export class Reporter {
   readonly #client: BrokerClient;
-  readonly #led: ReadonlyMap<string, LedShard>;
+  readonly #led: ReadonlyMap<string, Leadership>;
   readonly #queue: SendQueue;
   /** Shards whose offsets the Raft leader still needs. */
-  readonly #offsetsDue = new WeakSet<LedShard>();
+  readonly #offsetsDue = new WeakSet<Leadership>();
 
-  constructor(client: BrokerClient, clock: Clock, led: ReadonlyMap<string, LedShard>) {
+  constructor(client: BrokerClient, clock: Clock, led: ReadonlyMap<string, Leadership>) {
     this.#client = client;
     this.#led = led;
     this.#queue = new SendQueue(client, clock, (shards) => this.#send(shards));
@@ -42,7 +42,7 @@ export class Reporter {
 
   #send(shards: readonly string[]): Promise<void> | null {
     const reports: SentReport[] = [];
-    const changes = new Set<LedShard>();
+    const changes = new Set<Leadership>();
     for (const shard of shards) {
       const led = this.#led.get(shard);
       if (led === undefined || (led.row.state === 'assigning' && !led.isBehind)) continue;
@@ -55,7 +55,7 @@ export class Reporter {
     return reports.length === 0 ? null : this.#report(reports, changes);
   }
 
-  async #report(reports: readonly SentReport[], changes: ReadonlySet<LedShard>): Promise<void> {
+  async #report(reports: readonly SentReport[], changes: ReadonlySet<Leadership>): Promise<void> {
     const accepted = new Set<string>();
     try {
       const results = await this.#client.report(reports.map(({ message }) => message));

@@ -37,6 +37,11 @@ export class UncomparedCopies {
     if (isConfirmed || row?.inSync.includes(this.#self) !== true) this.compared(shard);
   }
 
+  /** Puts a copy in doubt whose engine has ended uncleanly while the broker ran. */
+  add(shard: string): void {
+    this.#shards?.add(shard);
+  }
+
   compared(shard: string): void {
     this.#shards?.delete(shard);
   }

@@ -1,8 +1,11 @@
 import { isServing } from '../../../placement/model/broker/broker.ts';
+import type { LogPosition } from '../../../placement/model/shard/newest.ts';
 import { awaitedCopies } from '../../../placement/model/shard/row.ts';
 import type { BrokerClient } from '../session/broker-client.ts';
-import type { CopyReportMessage } from '../../protocol/index.ts';
-import type { ShardLogs } from './storage/shard-logs.ts';
+import type { CopyReportMessage, WatchedAssignment } from '../../protocol/index.ts';
+
+/** Returns where this broker's copy of a shard ends and whether it has set an earlier one aside, or `null` if that is not known yet. */
+export type PositionOf = (row: WatchedAssignment) => (LogPosition & { readonly hasAside: boolean }) | null;
 
 /**
  * Reports this broker's copies of shards that have no in-sync copy left to serve them, or only an uncompared one.
@@ -10,13 +13,13 @@ import type { ShardLogs } from './storage/shard-logs.ts';
  */
 export class CopyReporter {
   readonly #client: BrokerClient;
-  readonly #records: ShardLogs;
+  readonly #readPositions: () => PositionOf;
   /** For each shard, the last report that was sent to the Raft leader. */
   #sent = new Map<string, CopyReportMessage>();
 
-  constructor(client: BrokerClient, records: ShardLogs) {
+  constructor(client: BrokerClient, readPositions: () => PositionOf) {
     this.#client = client;
-    this.#records = records;
+    this.#readPositions = readPositions;
   }
 
   /** Called with every heartbeat that got a response. */
@@ -36,21 +39,16 @@ export class CopyReporter {
     const { assignments, brokers } = this.#client.view;
     const serves = (id: string): boolean => isServing(brokers.get(id));
     const copies: CopyReportMessage[] = [];
-    let aside: ReadonlySet<string> | undefined;
+    const positionOf = this.#readPositions();
     for (const row of assignments.values()) {
-      const { shard, generation, inSync, resourceRevision } = row;
-      if (inSync.some(serves) && awaitedCopies(row, serves).length === 0) continue;
-      const log = this.#records.get(shard);
-      const end = log?.resourceRevision === resourceRevision && !log.isEmpty ? log.end : 0;
-      aside ??= new Set(this.#records.dropped.map((each) => `${each.shard} ${each.resourceRevision}`));
-      const setAside = end === 0 && aside.has(`${shard} ${resourceRevision}`);
-      copies.push({
-        shard,
-        generation,
-        end,
-        lastEpoch: log?.epochBefore(end) ?? 0,
-        ...(setAside && { setAside }),
-      });
+      const { shard, generation, inSync } = row;
+      const holds = (id: string): boolean =>
+        serves(id) && row.failedCopies?.some(({ broker }) => broker === id) !== true;
+      if (inSync.some(holds) && awaitedCopies(row, holds).length === 0) continue;
+      const position = positionOf(row);
+      if (position === null) continue;
+      const { end, lastEpoch, hasAside } = position;
+      copies.push({ shard, generation, end, lastEpoch, ...(end === 0 && hasAside && { setAside: true }) });
     }
     return copies;
   }

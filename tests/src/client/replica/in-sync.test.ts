@@ -7,7 +7,7 @@ import {
   setToReport,
   type InSyncEvent,
   type InSyncState,
-} from '../../../../src/client/kit/in-sync.ts';
+} from '../../../../src/client/replica/in-sync.ts';
 
 const ROW = { generation: 5, replicas: ['b1', 'b2', 'b3'], inSync: ['b1', 'b2'] };
 
