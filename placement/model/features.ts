@@ -174,6 +174,14 @@ export const FEATURES = {
     since: 9,
     changes: 'the entry that ends `unreachable` of a broker counts as a down, and may damp the broker',
   },
+  copyAddresses: {
+    since: 9,
+    changes: '`copyAddresses` of an assignment, and the entry that writes them',
+  },
+  failedCopies: {
+    since: 9,
+    changes: '`failedCopies` of an assignment, and the entry that marks and clears them',
+  },
 } as const satisfies Record<string, FeatureRow>;
 
 export type Feature = keyof typeof FEATURES;

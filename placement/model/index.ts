@@ -35,6 +35,7 @@ export * from './resource/resource.ts';
 export * from './shard/assignment.ts';
 export * from './shard/suspicion.ts';
 export * from './shard/condition.ts';
+export * from './shard/copy-facts.ts';
 export * from './shard/failing.ts';
 export * from './shard/failures.ts';
 export * from './shard/home.ts';

@@ -1,5 +1,6 @@
 import { worksOn } from '../model/broker/workers.ts';
 import {
+  hasFailed,
   hasWorkerLabel,
   MOST_TRIES,
   splitShard,
@@ -115,7 +116,7 @@ export function leasedUntilMs(reports: Reports, { shard, leader }: Assignment, b
  * no log, so any suitable broker will do.
  */
 export function mayLead(pass: Pass, row: Assignment, id: string): boolean {
-  if (!pass.isHeard(id)) return false;
+  if (!pass.isHeard(id) || hasFailed(row, id)) return false;
   if (pass.cluster.resourceOf(row.shard).durable) return id !== row.leader && row.inSync.includes(id);
   // A worker may have restarted without this resource.
   const { labels } = pass.cluster.brokers.get(id)!;

@@ -32,6 +32,7 @@ import { registerBroker, removeBroker, setDrain, setLifecycle } from './brokers/
 import { endModes, overrideBroker, setMode } from './brokers/modes.ts';
 import { dismissRecords, noteRefusal, noteReplaced } from './brokers/stranded.ts';
 import { judgeWorker } from './brokers/verdicts.ts';
+import { markCopies, setCopyAddresses } from './copies.ts';
 import { epochFloorAt, raiseEpochs, widenEpochs } from './epochs.ts';
 import { noteGroup, record } from './history/record.ts';
 import { abortImport, importCommit, importPart } from './import.ts';
@@ -212,6 +213,8 @@ function estimateRows(state: ClusterState, command: Command): number {
       return command.rows.length;
     case 'report':
     case 'confirm':
+    case 'setCopyAddresses':
+    case 'markCopies':
     case 'setMeasures':
       return command.shards.length;
     case 'batch':
@@ -294,6 +297,7 @@ const WRITES_ASSIGNMENTS: ReadonlySet<Command['type']> = new Set([
   'placement',
   'report',
   'confirm',
+  'markCopies',
   'adoptShard',
   'parkShard',
   'unparkShard',
@@ -396,6 +400,10 @@ function* dispatch(state: ClusterState, command: Command): Sliced<Outcome> {
       return yield* report(state, command);
     case 'confirm':
       return yield* confirm(state, command);
+    case 'setCopyAddresses':
+      return yield* setCopyAddresses(state, command);
+    case 'markCopies':
+      return yield* markCopies(state, command);
     case 'batch':
       return yield* batch(state, command);
     case 'setMeasures':

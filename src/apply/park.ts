@@ -1,4 +1,4 @@
-import { hasWorkerLabel, isServing, splitShard } from '../../placement/model/index.ts';
+import { hasWorkerLabel, isServing, withCopyFacts, splitShard } from '../../placement/model/index.ts';
 import type { CommandOf } from '../command/index.ts';
 import type { ClusterState } from '../state/index.ts';
 import { done, refuse, type Outcome } from './outcome.ts';
@@ -32,7 +32,12 @@ export function parkShard(
   };
   const { failed: _failed, aim: _aim, home: _home, ...rest } = row;
   const alone = { replicas: [leader], move: null, drained: false, stagedIncarnation: null };
-  rewrite(state, { ...rest, ...alone, parked }, { inSync: [], state: 'assigning' }, { opensEpoch: true });
+  rewrite(
+    state,
+    withCopyFacts({ ...rest, ...alone, parked }, row),
+    { inSync: [], state: 'assigning' },
+    { opensEpoch: true },
+  );
   state.noteEvent({ event: 'aim_missed', shard });
   return done({ shard });
 }

@@ -2,6 +2,7 @@ import {
   confirmed,
   dampingOnReach,
   failedOnLeader,
+  hasFailed,
   hasFeature,
   inSyncEvent,
   isFailing,
@@ -68,7 +69,7 @@ export function setCondition(state: ClusterState, command: CommandOf<'setConditi
 }
 
 /** Refuses a message unless it comes from the newest incarnation of a broker that is neither down nor left. */
-function notServing(
+export function notServing(
   state: ClusterState,
   { broker, incarnation }: { broker: string; incarnation: number },
 ): Outcome | null {
@@ -101,6 +102,8 @@ function reportShard(state: ClusterState, broker: string, reported: Reported): R
     const strays = [...named].filter((id) => !row.replicas.includes(id));
     return { shard, result: 'stale', detail: `${strays.join(', ')} has no copy of it` };
   }
+  const failed = inSync.find((id) => hasFailed(row, id) && !row.inSync.includes(id));
+  if (failed !== undefined) return { shard, result: 'stale', detail: `${failed} reports its copy as failed` };
   const destination = row.move?.to;
   if (reported.drained) {
     if (row.state !== 'draining') return { shard, result: 'stale', detail: 'it is not fenced' };
@@ -170,6 +173,8 @@ function currentRow(
   if (!row.inSync.includes(broker)) {
     return { shard, result: 'not_leader', detail: `${broker} has no copy of it in sync` };
   }
+  if (hasFailed(row, broker))
+    return { shard, result: 'stale', detail: `${broker} reports its copy as failed` };
   return row;
 }
 

@@ -9,13 +9,26 @@ export { createWebSocketNet } from '../platform/net/websocket-net.ts';
 export type { Net } from '../platform/net/net.ts';
 export { createSystemRandom, type Random } from '../platform/random.ts';
 export type { BrokerView, ViewUpdate } from './session/broker-view.ts';
-export type { DiskHealth, Lifecycle } from '../../placement/model/index.ts';
+export type { CopyStatus } from './session/copy-states.ts';
+export type { UnservedShard } from './session/unserved-report.ts';
+export type {
+  CopyAddress,
+  CopyState,
+  DiskHealth,
+  FailedCopy,
+  Lifecycle,
+  Move,
+} from '../../placement/model/index.ts';
 export type {
   BrokerAnswers,
+  CopyAddressMessage,
   CopyReportMessage,
+  DiscardMessage,
   HistoryPosition,
   Inventory,
   InventoryResource,
+  KeptMessage,
+  LinksMessage,
   LoadReportMessage,
   CertificateMessage,
   RequestCountsMessage,

@@ -72,7 +72,7 @@ const moveSchema = z.strictObject(fileFields(moveFields)).nullable().default(nul
 export const assignmentSchema = z
   .strictObject({ ...fileFields(assignmentFields), move: moveSchema, moved: ignored })
   .transform((row): Assignment => {
-    const { move, aim, home, failures, failed, parked } = row;
+    const { move, aim, home, failures, failed, parked, copyAddresses, failedCopies } = row;
     const inSync = row.inSync ?? row.replicas;
     const assignment: Assignment = {
       shard: row.shard,
@@ -98,6 +98,8 @@ export const assignmentSchema = z
       ...(failures === undefined ? {} : { failures }),
       ...(failed === undefined ? {} : { failed }),
       ...(parked === undefined ? {} : { parked }),
+      ...(copyAddresses === undefined ? {} : { copyAddresses }),
+      ...(failedCopies === undefined ? {} : { failedCopies }),
     };
     return withMeasures(assignment, row);
   });

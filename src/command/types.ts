@@ -316,6 +316,21 @@ const SINGLE_COMMANDS = {
     shards: { type: 'list', of: { type: 'record', of: measuredFields } },
     last: flag,
   }),
+  /** The addresses of a broker's own copies. */
+  setCopyAddresses: since(versionOf('copyAddresses'), {
+    broker,
+    incarnation: counter,
+    shards: { type: 'list', of: { type: 'record', of: { shard, address: text } } },
+  }),
+  /** Marks copies of a broker as failed, or clears the mark if `error` is `null`. A row at another generation is skipped. */
+  markCopies: since(versionOf('failedCopies'), {
+    broker,
+    incarnation: counter,
+    shards: {
+      type: 'list',
+      of: { type: 'record', of: { shard, generation: counter, error: { ...text, nullable: true } } },
+    },
+  }),
   setPolicy: { expectedRevision, patch: { type: 'record', of: patchOf(policyFields) } },
   /** An operator gives up the log of a durable shard, by name. */
   abandonShard: { shard, expectedGeneration: { ...counter, nullable: true } },

@@ -76,6 +76,8 @@ export function commandProblem(command: Command): Problem | null {
       return tooMany('aims of a layout entry', command.aims.length, limits.MAX_PLACEMENT_ROWS);
     case 'report':
     case 'confirm':
+    case 'setCopyAddresses':
+    case 'markCopies':
       return tooMany(`shards of a ${command.type}`, command.shards.length, limits.MAX_REPORT_SHARDS);
     case 'batch':
       return (

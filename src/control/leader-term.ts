@@ -307,6 +307,7 @@ export class LeaderTerm {
   #follow(): void {
     const { node } = this.#options;
     this.leases.restartLoops.clear();
+    this.reports.marks.rescan();
     this.outages.unserved.rescan();
     unawaited(this.outages.unserved.scan());
     this.#unsubscribe = node.feed.subscribe(

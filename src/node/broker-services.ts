@@ -119,6 +119,7 @@ export interface ShardResults {
   readonly results: readonly {
     readonly shard: string;
     readonly result: ShardResult;
+    readonly detail?: string;
     readonly leasedForMs?: number;
   }[];
 }

@@ -1,6 +1,7 @@
 // The fields of a heartbeat (docs/spec/protocol.md).
 import type * as z from 'zod';
 import { REPORTED_CAUSES } from '../../placement/model/shard/condition.ts';
+import { COPY_STATES } from '../../placement/model/shard/copy-facts.ts';
 import {
   addressRemark,
   boolean,
@@ -21,6 +22,7 @@ import {
   withHashedKey,
 } from './fields.ts';
 import {
+  MAX_COPY_STATES,
   MAX_ERROR_CHARS,
   MAX_FAILED_HOPS,
   MAX_LINKS,
@@ -61,6 +63,25 @@ const unservedGroups = list<UnservedMessage>(unserved).refine(
     groups.length <= MAX_UNSERVED_GROUPS &&
     groups.reduce((sum, { shards }) => sum + Object.keys(shards).length, 0) <= MAX_UNSERVED_SHARDS,
   rule(`must be at most ${MAX_UNSERVED_GROUPS} groups with ${MAX_UNSERVED_SHARDS} shards in all`),
+);
+
+const copyState = message({
+  /** The shard's id. */
+  shard: string,
+  /** The generation of the row that the broker knows. It does not serve a failed copy at that generation. */
+  generation: integer,
+  state: oneOf(COPY_STATES),
+  /** How much of the load or the copy is done, in any unit. Only a rise counts. */
+  done: optional(integer),
+  /** The first line of the error of a failed copy. */
+  error: optional(remark),
+});
+/** A copy of the sender that loads, copies or has failed. Every heartbeat repeats it. */
+export interface CopyStateMessage extends z.output<typeof copyState> {}
+
+const copyStates = list<CopyStateMessage>(copyState).refine(
+  (all) => all.length <= MAX_COPY_STATES,
+  rule(`must be at most ${MAX_COPY_STATES} copies`),
 );
 
 const linkTarget = {
@@ -185,6 +206,9 @@ export const heartbeat = message({
   urgent: flag,
   unserved: optional(unservedGroups),
   moreUnserved: flag,
+  copyStates: optional(copyStates),
+  /** Set if `copyStates` may lack some copies. No mark of a failed copy is cleared then. */
+  moreCopyStates: flag,
   freeBytes: optional(integer),
   diskSpace: optional(oneOf(['low', 'full'])),
   /** Set while the broker is checking the records that it found at its start. */

@@ -14,3 +14,7 @@ export const MAX_FAILED_HOPS = 32;
 export const MAX_LINKS = 100;
 /** The form of a stamp. Clients treat it as opaque. */
 export const STAMP_PATTERN = /^[0-9a-z]{1,11}(-[0-9a-z]{1,11}){2}$/;
+/** The most copies in `copyStates` of one heartbeat. */
+export const MAX_COPY_STATES = 1_000;
+/** The longest address of a copy, in bytes of UTF-8. */
+export const MAX_COPY_ADDRESS_BYTES = 256;

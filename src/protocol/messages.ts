@@ -189,6 +189,8 @@ export interface BrokerAnswers {
     readonly results: readonly {
       readonly shard: string;
       readonly result: ShardResult;
+      /** Why the shard was not accepted, for people. It is absent if it was. */
+      readonly detail?: string;
       /** For how long an earlier leader of the shard may still have a lease, ms. Only a broker with `confirmsReads` gets it. */
       readonly leasedForMs?: number;
     }[];

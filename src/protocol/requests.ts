@@ -8,6 +8,7 @@ import {
   registrationFields,
   type BrokerRegistration,
 } from '../../placement/model/index.ts';
+import { utf8Bytes } from '../platform/text/byte-sizes.ts';
 import { quote } from '../platform/text/printable.ts';
 import {
   boolean,
@@ -29,7 +30,7 @@ import {
   withDefault,
 } from './fields.ts';
 import { heartbeat } from './heartbeat.ts';
-import { MAX_KEPT_SHARDS, MAX_WATCHED_RESOURCES, STAMP_PATTERN } from './limits.ts';
+import { MAX_COPY_ADDRESS_BYTES, MAX_KEPT_SHARDS, MAX_WATCHED_RESOURCES, STAMP_PATTERN } from './limits.ts';
 
 const brokerIds = texts(isString, 'broker ids');
 const shardGeneration = { shard: string, generation: integer };
@@ -198,6 +199,17 @@ function isUpTo(value: unknown, max: number): boolean {
   return typeof value === 'number' && value >= 0 && value <= max;
 }
 
+const copyAddress = message({
+  /** The shard's id. */
+  shard: string,
+  address: string.refine(
+    (text) => text !== '' && utf8Bytes(text) <= MAX_COPY_ADDRESS_BYTES && !/[\p{Cc}\p{Cs}]/u.test(text),
+    rule(`must be 1 to ${MAX_COPY_ADDRESS_BYTES} bytes without control characters`),
+  ),
+});
+/** Where a broker's own copy of a shard is reached, in a `report`. */
+export interface CopyAddressMessage extends z.output<typeof copyAddress> {}
+
 const watchFilter = message({
   broker: withDefault(string, null),
   resources: optional(texts(isString, 'keys, such as stream:orders', MAX_WATCHED_RESOURCES)),
@@ -233,6 +245,7 @@ export const REQUESTS = {
     loads: optional(list<LoadReportMessage>(loadReport)),
     discards: optional(list<DiscardMessage>(discard)),
     kept: optional<KeptMessage>(kept),
+    addresses: optional(list<CopyAddressMessage>(copyAddress)),
     prepared: optional(list(message(shardGeneration))),
   }),
   confirm: message({ incarnation: integer, shards: list(message(shardGeneration)) }),

@@ -2,6 +2,7 @@ import {
   hashText,
   lostAtMs,
   scoreOf,
+  soundCopies,
   type Assignment,
   type LayoutHeader,
   type Move,
@@ -360,8 +361,11 @@ export class LayoutInput {
    * Returns the brokers that may be promoted: among the heard brokers with a copy in sync, those of the
    * lowest rank.
    */
-  #ableToLead(s: number, { inSync, leader, move }: Assignment): number[] {
-    const others = inSync.filter((id) => id !== leader).map((id) => this.brokers.indexOf(id));
+  #ableToLead(s: number, row: Assignment): number[] {
+    const { leader, move } = row;
+    const others = soundCopies(row)
+      .filter((id) => id !== leader)
+      .map((id) => this.brokers.indexOf(id));
     const heard = others.filter((b) => this.heard[b] === 1);
     const live = heard.filter((b) => this.brokers.live[b] === 1);
     // The lost leader of a fenced shard may have drained already. The walk then cuts over to the move's

@@ -123,6 +123,25 @@ export const parkedFields = {
 
 export interface Parked extends RowOf<typeof parkedFields> {}
 
+/** Where one copy of a shard is reached. */
+export const copyAddressFields = {
+  broker: { ...id, meaning: 'the broker that has the copy' },
+  address: { type: 'text', meaning: 'where the copy is reached, in a form that its brokers choose' },
+} as const satisfies FieldTable;
+
+/** The address of one copy of a shard, as its broker has reported it. */
+export interface CopyAddress extends RowOf<typeof copyAddressFields> {}
+
+/** The mark of a copy that its broker has reported as failed. */
+export const failedCopyFields = {
+  broker: { ...id, meaning: 'the broker that has the copy' },
+  atMs: { type: 'counter', meaning: 'when the copy was marked' },
+  error: { type: 'text', meaning: 'the error that its broker reported then' },
+} as const satisfies FieldTable;
+
+/** A copy that its broker has reported as failed. `atMs` is cluster time. */
+export interface FailedCopy extends RowOf<typeof failedCopyFields> {}
+
 /** Where the layout wants a shard. */
 export const aimFields = {
   leader: { ...id, meaning: 'the broker that is to lead the shard' },
@@ -220,6 +239,24 @@ export const assignmentFields = {
     since: versionOf('containment'),
     meaning:
       '`atMs`, `untilMs`, `reason`, `crashes`, `on`, `incarnation`: it has no owner, by the word of an operator or because it crashes its workers. `import` drops it',
+  },
+  copyAddresses: {
+    type: 'list',
+    of: { type: 'record', of: copyAddressFields },
+    min: 1,
+    optional: true,
+    since: versionOf('copyAddresses'),
+    meaning:
+      '`broker`, `address`: the copies that have an address of their own. It changes without a new `generation`. `import` drops it',
+  },
+  failedCopies: {
+    type: 'list',
+    of: { type: 'record', of: failedCopyFields },
+    min: 1,
+    optional: true,
+    since: versionOf('failedCopies'),
+    meaning:
+      '`broker`, `atMs`, `error`: the copies that their brokers report as failed. Such a copy neither takes the leadership nor joins `inSync`. `import` drops it',
   },
 } as const satisfies FieldTable;
 

@@ -1,4 +1,5 @@
 import type { Assignment } from './assignment.ts';
+import { withCopyFacts } from './copy-facts.ts';
 import { withHome } from './home.ts';
 import { withMeasures } from './measures.ts';
 import { withAim } from './route.ts';
@@ -70,7 +71,7 @@ export function writeStep(
   };
   const isBack = leader === current?.home && leader !== current.leader;
   const isByHand = move?.reason === 'operator' && move.role === 'leader';
-  const aimed = withAim(withMeasures(row, current), (current ?? step).aim);
+  const aimed = withAim(withMeasures(withCopyFacts(row, current), current), (current ?? step).aim);
   return withHome(aimed, isBack || isByHand ? undefined : current?.home);
 }
 

@@ -1,4 +1,5 @@
 import { MAX_FAILURES, type Aim, type Assignment } from './assignment.ts';
+import { hasFailed } from './copy-facts.ts';
 import { isServing, type Broker } from '../broker/broker.ts';
 import type { Policy } from '../policy.ts';
 import type { MoveSlots } from '../layout/slots.ts';
@@ -48,6 +49,7 @@ export function refusalOf(
   return (
     unmetRequirement(current, step, context) ??
     losesHolder(current, step, context) ??
+    choosesFailedCopy(current, step) ??
     unfitCutOver(current, step, context) ??
     overCap(current, step, context) ??
     noSlot(current, step, context)
@@ -191,6 +193,16 @@ function losesHolder(
   if (leaves === undefined) return null;
   if (next.inSync.some((id) => isServing(broker(id)))) return null;
   return stale(`${shard}: without ${leaves} no in-sync copy is on a serving broker`);
+}
+
+/** Refuses a step that gives the leadership to a failed copy, or starts a move to one. */
+function choosesFailedCopy(
+  current: Assignment | undefined,
+  { shard, next }: DecidedStep,
+): WriteRefusal | null {
+  if (current?.failedCopies === undefined) return null;
+  const failed = newlyNamed(current, next).find((id) => hasFailed(current, id));
+  return failed === undefined ? null : stale(`${shard}: the copy on ${failed} has failed`);
 }
 
 function newlyNamed(current: Assignment | undefined, next: DecidedAssignment): string[] {

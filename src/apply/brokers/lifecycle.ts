@@ -13,6 +13,7 @@ import {
   releaseOf,
   reopened,
   silenced,
+  withCopyAddress,
   withDrain,
   withoutCondition,
   withoutCopy,
@@ -175,7 +176,7 @@ function* keepCopies(
 function* dropCopies(state: ClusterState, broker: string, incarnation: number): Sliced<void> {
   for (const row of yield* rowsOn(state, broker)) {
     const patch = { ...withoutCopy(row, broker), ...restaged(row, broker, incarnation), drained: false };
-    rewrite(state, row, patch);
+    rewrite(state, withCopyAddress(row, broker, null), patch);
     yield;
   }
 }

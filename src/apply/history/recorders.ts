@@ -4,7 +4,7 @@ import { rowsWithCopyOn } from '../../state/index.ts';
 import type { AppliedCommand, Fact, Recorder } from './fact.ts';
 import { inventoryFacts, resumeFacts } from './restore.ts';
 import { renameFacts, rowChanges } from './rows.ts';
-import { layoutMade, stepsTaken, syncChanges } from './shards.ts';
+import { layoutMade, stepsTaken, failedCopiesLeft, syncChanges } from './shards.ts';
 
 /**
  * The recorder for commands without facts of their own. `record` adds the changes of pauses and cancellations
@@ -58,6 +58,7 @@ export const RECORDERS: { readonly [T in Command['type']]: Recorder<T> | null } 
   setPause: onlyStops,
   cancelMoves: onlyStops,
   report: syncChanges,
+  markCopies: failedCopiesLeft,
   batch: batchFacts,
   layout: layoutMade,
   approveLayout: ({ command }) => [{ event: 'layout_approved', detail: ['layout', command.id] }],
@@ -92,6 +93,7 @@ export const RECORDERS: { readonly [T in Command['type']]: Recorder<T> | null } 
   // These commands only prepare or follow something that is recorded.
   confirm: null,
   setMeasures: null,
+  setCopyAddresses: null,
   importPart: null,
   abortImport: null,
   openSession: null,

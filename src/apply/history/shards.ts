@@ -1,4 +1,4 @@
-import { BY_HAND, type Assignment, type LayoutHeader } from '../../../placement/model/index.ts';
+import { BY_HAND, failureOf, type Assignment, type LayoutHeader } from '../../../placement/model/index.ts';
 import type { PlacementRow, RowResult } from '../../command/index.ts';
 import type { Phrase } from '../../state/index.ts';
 import { causesPhrase, type AppliedCommand, type Fact } from './fact.ts';
@@ -74,6 +74,23 @@ export function* syncFacts(
     const isIn = reported.includes(id);
     if (id === move?.to || isIn === inSync.includes(id)) continue;
     yield { event: isIn ? 'in_sync' : 'out_of_sync', shard, brokers: [id], detail: ['reported', id, leader] };
+  }
+}
+
+/** Records the copies that have left the in-sync set because their broker has reported them as failed. */
+export function* failedCopiesLeft({
+  command: { broker },
+  changes,
+}: AppliedCommand<'markCopies'>): Iterable<Fact> {
+  for (const change of changes) {
+    if (change.kind !== 'assignment') continue;
+    const { assignment: row, previous } = change;
+    if (row.inSync.includes(broker) || previous?.inSync.includes(broker) !== true) continue;
+    const detail: Phrase = [
+      'given',
+      `the copy on ${broker} has failed: ${failureOf(row, broker)?.error ?? ''}`,
+    ];
+    yield { event: 'out_of_sync', shard: row.shard, brokers: [broker], detail };
   }
 }
 

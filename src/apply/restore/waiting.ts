@@ -2,6 +2,7 @@ import {
   nextEpoch,
   shardKey,
   withAim,
+  withCopyFacts,
   withHome,
   type Assignment,
   type Resource,
@@ -78,7 +79,7 @@ export function* resumeShards(state: ClusterState, { shards }: CommandOf<'resume
       const detail = `after a restore, ${leader} had the newest copy, with ${records} records`;
       const generation = nextEpoch(row.generation, state.epochFloor);
       state.putAssignment({
-        ...withHome<AssignmentRow>(withAim(row, undefined), undefined),
+        ...withHome<AssignmentRow>(withAim(withCopyFacts({ ...row, replicas }, row), undefined), undefined),
         leader,
         replicas,
         inSync,

@@ -14,6 +14,7 @@ import type {
 import type { ViewUpdate } from './broker-view.ts';
 import { CONNECTION_RULES, type ConnectionOptions } from '../connecting/connection-options.ts';
 import { FLAG, FUNCTION, OBJECT, required, TEXT, type Rules } from '../connecting/option-checks.ts';
+import type { CopyStatus } from './copy-states.ts';
 import type { StoreCount } from './store-count.ts';
 import type { UnservedShard } from './unserved-report.ts';
 
@@ -57,6 +58,11 @@ export interface BrokerClientOptions extends ConnectionOptions {
   readonly reportDeath?: boolean | undefined;
   /** Called before each heartbeat. Returns the shards that the broker leads and does not serve. */
   readonly unserved?: (() => Iterable<UnservedShard>) | undefined;
+  /**
+   * Called before each heartbeat. Returns the broker's copies that load, copy or have failed. The broker must not serve a
+   * shard at a generation at which it has reported the copy as failed.
+   */
+  readonly copyStates?: (() => Iterable<CopyStatus>) | undefined;
   /** Called before each heartbeat. Returns the disk space that new copies may take, or `null` if that is unknown. */
   readonly freeBytes?: (() => number | null) | undefined;
   /** Called before each heartbeat. `low`: the disk will soon be full. `full`: the broker refuses appends. Both fail `cluster health`. */
@@ -104,6 +110,7 @@ export const BROKER_CLIENT_RULES: Rules<BrokerClientOptions> = {
   trials: FLAG,
   reportDeath: FLAG,
   unserved: FUNCTION,
+  copyStates: FUNCTION,
   freeBytes: FUNCTION,
   diskSpace: FUNCTION,
   checking: FUNCTION,

@@ -9,6 +9,7 @@ import {
   MSGPACK_SUBPROTOCOL,
   type BrokerAnswers,
   type BrokerPush,
+  type CopyAddressMessage,
   type CopyReportMessage,
   type DiscardMessage,
   type KeptMessage,
@@ -23,6 +24,7 @@ import {
 } from './broker-client-options.ts';
 import { REQUEST_TIMEOUT_MS, SHARDS_PER_REQUEST, type BrokerConnection } from './broker-connection.ts';
 import { BrokerView } from './broker-view.ts';
+import { copyStateFields } from './copy-states.ts';
 import { DeathReporter } from './death-reporter.ts';
 import { Heartbeats } from './heartbeats.ts';
 import { Lease } from './lease.ts';
@@ -74,6 +76,7 @@ export class BrokerClient {
     this.#handlers = handlers;
     this.#heartbeatFields = () => ({
       ...unservedFields(given.unserved?.() ?? []),
+      ...(given.copyStates && copyStateFields(given.copyStates(), this.isViewCurrent ? this.view : null)),
       ...spaceFields(given.freeBytes?.()),
       ...vitalFields(given),
       ...keyFields(given),
@@ -290,6 +293,16 @@ export class BrokerClient {
   }
 
   /**
+   * Reports where this broker's own copies are reached. Watchers find each address in `copyAddresses` of the shard's row.
+   * An unchanged address writes nothing, and a shard without a copy on this broker is skipped.
+   *
+   * @throws {EvenkeelError} `invalid_argument` for an address of more than 256 bytes, or with control characters.
+   */
+  reportAddresses(addresses: readonly CopyAddressMessage[]): Promise<void> {
+    return this.#reportList('addresses', addresses);
+  }
+
+  /**
    * Reports the traffic and size of shards that this broker leads. Call it every `loadReportMs` of the heartbeats.
    *
    * @throws {EvenkeelError} `invalid_argument` for a value out of range.
@@ -342,7 +355,7 @@ export class BrokerClient {
     return { stillLed, leaseEnded, ...(gaveUp.length > 0 && { gaveUp }) };
   }
 
-  async #reportList(field: 'copies' | 'loads', items: readonly object[]): Promise<void> {
+  async #reportList(field: 'addresses' | 'copies' | 'loads', items: readonly object[]): Promise<void> {
     const incarnation = this.incarnation;
     for (let at = 0; at < items.length; at += SHARDS_PER_REQUEST) {
       const part = items.slice(at, at + SHARDS_PER_REQUEST);

@@ -3,6 +3,7 @@ import { EvenkeelError } from '../../errors.ts';
 import type { StateView } from '../../state/index.ts';
 import type { HeartbeatAnswer, HeartbeatParams } from '../../node/index.ts';
 import type { LeaderTerm } from '../leader-term.ts';
+import { readCopyStates } from '../reports/copy-states.ts';
 import type { BrokerTimings } from './timings.ts';
 import { currentRow, recordContact } from './contact.ts';
 
@@ -65,9 +66,17 @@ function noteHeartbeat(leaderTerm: LeaderTerm, state: StateView, params: Heartbe
   leaderTerm.outages.witnesses.note(params);
   leaderTerm.leases.stalls.note(params);
   leaderTerm.reports.owners.note(params, leaderTerm.nowMs());
+  noteCopyStates(leaderTerm, state, params);
   leaderTerm.reports.unsaved.note(params);
   leaderTerm.workers.traffic.note(params, leaderTerm.nowMs());
   leaderTerm.workers.keyLoads.note(params, leaderTerm.nowMs());
+}
+
+function noteCopyStates(leaderTerm: LeaderTerm, state: StateView, params: HeartbeatParams): void {
+  const copies = readCopyStates(state, params);
+  leaderTerm.reports.marks.note(params, copies);
+  for (const shard of leaderTerm.reports.copies.note(params, copies, leaderTerm.nowMs()))
+    leaderTerm.outages.unserved.askAgain(shard, params.broker);
 }
 
 function grantLease(

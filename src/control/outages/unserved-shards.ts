@@ -126,6 +126,12 @@ export class UnservedShards {
     this.#setRecovering(shard, awaitsLeader && isDurable(this.#state, shard));
   }
 
+  /** Gives a leader the whole time to confirm again. Call it when the broker's copy has finished loading. */
+  askAgain(shard: string, broker: string): void {
+    if (this.#all.get(shard)?.leader === broker && this.#askedAtMs.delete(shard))
+      this.#askedAtMs.set(shard, this.#nowMs());
+  }
+
   forget(shard: string): void {
     if (!this.#all.delete(shard)) return;
     this.#setRecovering(shard, false);

@@ -48,9 +48,14 @@ export class OffsetBook {
   /** For each shard, the last move whose destination has reported that it is prepared. */
   readonly #prepared = new Map<string, Move>();
   readonly #beganAtMs: number;
+  readonly #ownProgressAtMs: (row: AssignmentRow) => number;
 
-  /** @param beganAtMs cluster time at which this node became leader */
-  constructor(beganAtMs: number) {
+  /**
+   * @param beganAtMs cluster time at which this node became leader
+   * @param ownProgressAtMs returns when a move's destination last reported progress itself, as during a snapshot
+   */
+  constructor(beganAtMs: number, ownProgressAtMs: (row: AssignmentRow) => number = () => 0) {
+    this.#ownProgressAtMs = ownProgressAtMs;
     this.#beganAtMs = beganAtMs;
   }
 
@@ -167,7 +172,12 @@ export class OffsetBook {
       ),
       // `move.progressAtMs` counts as a gain, because it is the time at which the destination last came into
       // sync.
-      gainedAtMs: Math.max(this.#beganAtMs, row.move?.progressAtMs ?? 0, gain?.atMs ?? 0),
+      gainedAtMs: Math.max(
+        this.#beganAtMs,
+        row.move?.progressAtMs ?? 0,
+        gain?.atMs ?? 0,
+        this.#ownProgressAtMs(row),
+      ),
       ...(gain?.isOutrun === true && { destinationOutrun: true }),
     };
   }

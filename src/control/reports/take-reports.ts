@@ -3,6 +3,7 @@ import type { ShardResult } from '../../protocol/index.ts';
 import type { Batchable, RowResult } from '../../command/index.ts';
 import { assignmentWithId, type AssignmentRow, type StateView } from '../../state/index.ts';
 import { recordContact } from '../leases/contact.ts';
+import { writeAddresses } from './copy-addresses.ts';
 import { displacedAmong, noteKept } from './displaced.ts';
 import { release } from '../workers/give-up-shard.ts';
 import { sameCopies } from './offset-book.ts';
@@ -18,6 +19,14 @@ import type { LeaderTerm } from '../leader-term.ts';
 const SHARD_RESULTS: readonly ShardResult[] = ['accepted', 'stale', 'not_leader', 'unknown_shard'];
 /** The most shards in one entry. */
 const SHARDS_PER_ENTRY = 500;
+
+/** The result for one shard, and its reason unless the shard was accepted. */
+interface Verdict {
+  readonly result: ShardResult;
+  readonly detail?: string;
+}
+
+const ACCEPTED: Verdict = { result: 'accepted' };
 
 /** One shard of a report whose change must go through the log. */
 interface ReportedChange {
@@ -47,6 +56,7 @@ export async function report(
   if (disk !== known) await leaderTerm.proposeShared({ type: 'setCondition', broker, incarnation, disk });
   if (params.loads !== undefined) leaderTerm.reports.loads.note(broker, params.loads);
   if (params.kept !== undefined) await noteKept(leaderTerm, state, params, params.kept);
+  if (params.addresses !== undefined) await writeAddresses(leaderTerm, state, params);
   const { copies = [], prepared = [], discards } = params;
   if ([params.shards, copies, prepared].some((shards) => isAhead(state, shards)))
     await leaderTerm.readBarrier();
@@ -73,7 +83,7 @@ function noteCopies(leaderTerm: LeaderTerm, state: StateView, { broker, copies =
 /** The shards of a report, sorted by what is left to do for them. */
 interface NotedShards {
   /** The results that are known without the log, by the index of the shard in the report. */
-  readonly results: Map<number, ShardResult>;
+  readonly results: Map<number, Verdict>;
   readonly changes: ReportedChange[];
   /** The shards that the broker asks to be relieved of. */
   readonly released: AssignmentRow[];
@@ -86,7 +96,7 @@ function noteShards(leaderTerm: LeaderTerm, state: StateView, params: ReportPara
   const noted: NotedShards = { results: new Map(), changes: [], released: [], affectsPlan: false };
   for (const [at, reported] of params.shards.entries()) {
     const row = check(state, params.broker, reported);
-    if (typeof row === 'string') {
+    if ('result' in row) {
       noted.results.set(at, row);
       continue;
     }
@@ -102,7 +112,7 @@ function noteShards(leaderTerm: LeaderTerm, state: StateView, params: ReportPara
     const hasJustDrained = shard.drained && !row.drained;
     if (changesInSync || isAboutHandler) noted.changes.push({ at, shard, row, onlyDrains: false });
     else if (hasJustDrained) noted.changes.push({ at, shard, row, onlyDrains: true });
-    else noted.results.set(at, 'accepted');
+    else noted.results.set(at, ACCEPTED);
   }
   return noted;
 }
@@ -144,16 +154,16 @@ async function writeChanges(
   leaderTerm: LeaderTerm,
   { broker, incarnation }: ReportParams,
   changes: readonly ReportedChange[],
-): Promise<Map<number, ShardResult>> {
+): Promise<Map<number, Verdict>> {
   const { cutOvers } = leaderTerm.reports;
   const drained = new Set(
     changes.flatMap(({ row, onlyDrains }) => (onlyDrains && cutOvers?.suits(row) === true ? [row] : [])),
   );
   const cutOver = drained.size === 0 ? undefined : await cutOvers?.write([...drained]);
-  const results = new Map<number, ShardResult>();
+  const results = new Map<number, Verdict>();
   const rest: ReportedChange[] = [];
   for (const change of changes) {
-    if (cutOver?.has(change.row.shard) === true) results.set(change.at, 'accepted');
+    if (cutOver?.has(change.row.shard) === true) results.set(change.at, ACCEPTED);
     else rest.push(change);
   }
   for (let i = 0; i < rest.length; i += SHARDS_PER_ENTRY) {
@@ -185,11 +195,11 @@ export async function confirm(
   const { broker, incarnation } = params;
   if (params.shards.length > 0) leaderTerm.outages.unresponsive.responded(broker, 'confirm');
   if (isAhead(state, params.shards)) await leaderTerm.readBarrier();
-  const results = new Map<number, ShardResult>();
+  const results = new Map<number, Verdict>();
   const waiting: { at: number; row: AssignmentRow }[] = [];
   params.shards.forEach((shard, at) => {
     const checked = check(state, broker, shard);
-    if (typeof checked === 'string') results.set(at, checked);
+    if ('result' in checked) results.set(at, checked);
     else waiting.push({ at, row: checked });
   });
   for (let i = 0; i < waiting.length; i += SHARDS_PER_ENTRY) {
@@ -233,33 +243,34 @@ function check(
   state: StateView,
   broker: string,
   shard: { readonly shard: string; readonly generation: number },
-): AssignmentRow | ShardResult {
+): AssignmentRow | Verdict {
   const row = assignmentWithId(state, shard.shard);
-  if (row === undefined) return 'unknown_shard';
-  if (row.leader !== broker) return 'not_leader';
-  return row.generation === shard.generation ? row : 'stale';
+  if (row === undefined) return { result: 'unknown_shard', detail: 'it has no assignment' };
+  if (row.leader !== broker) return { result: 'not_leader', detail: `${row.leader} leads it` };
+  if (row.generation === shard.generation) return row;
+  return { result: 'stale', detail: `it is at generation ${row.generation}, not ${shard.generation}` };
 }
 
 async function write(leaderTerm: LeaderTerm, command: Batchable): Promise<readonly RowResult[]> {
   return (await leaderTerm.proposeShared(command)).value as readonly RowResult[];
 }
 
-function resultOf(row: RowResult | undefined): ShardResult {
+function resultOf(row: RowResult | undefined): Verdict {
   const result = SHARD_RESULTS.find((one) => one === row?.result);
-  if (result === undefined)
+  if (row === undefined || result === undefined)
     throw new Error(`unexpected result for a reported shard: ${row?.result ?? 'missing'}`);
-  return result;
+  return result === 'accepted' ? ACCEPTED : { result, detail: row.detail };
 }
 
 function inOrder(
   shards: readonly { readonly shard: string }[],
-  results: ReadonlyMap<number, ShardResult>,
+  results: ReadonlyMap<number, Verdict>,
 ): ShardResults {
   return {
     results: shards.map(({ shard }, at) => {
       const result = results.get(at);
       if (result === undefined) throw new Error(`${shard}: the report has no result for this shard`);
-      return { shard, result };
+      return { shard, ...result };
     }),
   };
 }

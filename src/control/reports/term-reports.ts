@@ -5,6 +5,8 @@ import { LinkBook } from '../links/link-book.ts';
 import { LoadRecorder } from '../load/recorder.ts';
 import type { ControlOptions } from '../options.ts';
 import type { PassesOptions } from '../passes/runner.ts';
+import { CopyMarks } from './copy-marks.ts';
+import { CopyStates } from './copy-states.ts';
 import { CutOvers } from './cut-over.ts';
 import { FreeSpace } from './free-space.ts';
 import { OwnerReports } from './owner-reports.ts';
@@ -23,6 +25,8 @@ interface Term {
 /** Everything that brokers have reported to the Raft leader in one term. */
 export class TermReports {
   readonly shards: OffsetBook;
+  readonly copies: CopyStates;
+  readonly marks: CopyMarks;
   readonly owners = new OwnerReports();
   readonly freeSpace = new FreeSpace();
   readonly vitals = new Vitals();
@@ -34,7 +38,9 @@ export class TermReports {
   readonly cutOvers: CutOvers | null;
 
   constructor(term: Term, options: ControlOptions, writing: PassesOptions) {
-    this.shards = new OffsetBook(writing.nowMs());
+    this.copies = new CopyStates(options.node.state);
+    this.marks = new CopyMarks(options.node.state, (command) => term.propose(command));
+    this.shards = new OffsetBook(writing.nowMs(), (row) => this.copies.progressAtMs(row));
     this.links = new LinkBook(options.node.state, term.leases.liveness, writing.nowMs);
     this.unsaved = new UnsavedShards(options.node.state, () => term.passes.wake());
     this.recovery = new Recovery(options.node.state);
@@ -57,11 +63,16 @@ export class TermReports {
   note(change: Change): void {
     if (change.kind === 'assignment') {
       this.shards.catchUps.changed(change.assignment);
+      this.marks.changed(change.assignment);
+      if (change.assignment.move === null) this.copies.forgetMove(change.assignment.shard);
       this.freeSpace.changed(change.assignment, change.previous);
     } else if (change.kind === 'removed') {
       this.shards.forget(change.shard, change.renamedTo);
+      this.copies.forgetMove(change.shard);
       this.loads.forget(change.shard, change.renamedTo);
     } else if (change.kind === 'brokerRemoved') {
+      this.copies.forgetBroker(change.id);
+      this.marks.forget(change.id);
       this.owners.forget(change.id);
       this.freeSpace.forget(change.id);
       this.vitals.forget(change.id);

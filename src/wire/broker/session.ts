@@ -287,7 +287,7 @@ export class BrokerSession {
       heartbeatMs: this.#heartbeatMs,
       isConnected: () => !this.#closed,
     });
-    if (fields.urgent) this.#host.heartbeats.flush();
+    if (fields.urgent || fields.copyStates?.[0]?.state === 'failed') this.#host.heartbeats.flush();
     return answer;
   }
 

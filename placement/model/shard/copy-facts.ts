@@ -1,0 +1,64 @@
+// What brokers say about their own copies of a shard: where a copy is reached, and whether it works.
+import type { Assignment, FailedCopy } from './assignment.ts';
+
+/** The states that a broker may report for a copy. A copy without a state works, and is not being filled. */
+export const COPY_STATES = ['loading', 'copying', 'failed'] as const;
+/** `loading`: the copy opens its own data. `copying`: it receives the leader's data. `failed`: it does not work. */
+export type CopyState = (typeof COPY_STATES)[number];
+
+type CopyFacts = Pick<Assignment, 'copyAddresses' | 'failedCopies'>;
+type Marked = Pick<Assignment, 'failedCopies'>;
+
+/** Returns the mark of the broker's copy, if the broker has reported that copy as failed. */
+export function failureOf({ failedCopies }: Marked, broker: string): FailedCopy | undefined {
+  return failedCopies?.find((each) => each.broker === broker);
+}
+
+export function hasFailed(row: Marked, broker: string): boolean {
+  return failureOf(row, broker) !== undefined;
+}
+
+/** Returns the copies in sync that are not marked as failed. */
+export function soundCopies(row: Marked & Pick<Assignment, 'inSync'>): readonly string[] {
+  return row.failedCopies === undefined ? row.inSync : row.inSync.filter((id) => !hasFailed(row, id));
+}
+
+/**
+ * Whether a failed copy can leave the in-sync set. Unless a sound copy on a serving broker remains, the failed copy may
+ * be the best hope for the acknowledged records.
+ */
+export function canSpare(row: Assignment, broker: string, serves: (broker: string) => boolean): boolean {
+  return row.inSync.includes(broker) && soundCopies(row).some((id) => id !== broker && serves(id));
+}
+
+/** Returns the row with these addresses and marks in place of its own. Those of brokers without a copy are left out. */
+export function withCopyFacts<Row extends Assignment>(row: Row, facts: CopyFacts | undefined): Row {
+  const given = facts?.copyAddresses ?? facts?.failedCopies;
+  if ((given ?? row.copyAddresses ?? row.failedCopies) === undefined) return row;
+  const { copyAddresses: _addresses, failedCopies: _marks, ...plain } = row;
+  const hasCopy = ({ broker }: { readonly broker: string }): boolean => row.replicas.includes(broker);
+  const copyAddresses = facts?.copyAddresses?.filter(hasCopy) ?? [];
+  const failedCopies = facts?.failedCopies?.filter(hasCopy) ?? [];
+  return {
+    ...(plain as Row),
+    ...(copyAddresses.length > 0 && { copyAddresses }),
+    ...(failedCopies.length > 0 && { failedCopies }),
+  };
+}
+
+/** Returns the row with a new address for the broker's copy, or with none for `null`. */
+export function withCopyAddress<Row extends Assignment>(
+  row: Row,
+  broker: string,
+  address: string | null,
+): Row {
+  const others = row.copyAddresses?.filter((each) => each.broker !== broker) ?? [];
+  return withCopyFacts(row, {
+    ...row,
+    copyAddresses: address === null ? others : [...others, { broker, address }],
+  });
+}
+
+export function addressOf({ copyAddresses }: CopyFacts, broker: string): string | undefined {
+  return copyAddresses?.find((each) => each.broker === broker)?.address;
+}

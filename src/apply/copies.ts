@@ -1,0 +1,76 @@
+// Writes what a broker says about its own copies. No such entry removes a copy from a shard, or adds one to `inSync`.
+import {
+  addressOf,
+  canSpare,
+  hasFailed,
+  inSyncEvent,
+  reopened,
+  withCopyAddress,
+  withCopyFacts,
+  withoutCopy,
+} from '../../placement/model/index.ts';
+import { MAX_DETAIL_CHARS, MAX_PLACED_STATE_BYTES, type CommandOf } from '../command/index.ts';
+import type { AssignmentRow, ClusterState } from '../state/index.ts';
+import { cut, done, refuse, type Outcome, type Sliced } from './outcome.ts';
+import { notServing } from './report.ts';
+import { rewrite, servingIn } from './row.ts';
+
+/** Writes the addresses of a broker's copies. Generations stay as they are, so no step or report becomes stale. */
+export function* setCopyAddresses(
+  state: ClusterState,
+  command: CommandOf<'setCopyAddresses'>,
+): Sliced<Outcome> {
+  const refusal = notServing(state, command);
+  if (refusal !== null) return refusal;
+  const { broker, shards } = command;
+  const isNew = ({ shard }: { shard: string }): boolean =>
+    addressOf(state.assignments.get(shard) ?? {}, broker) === undefined;
+  if (state.bytes > MAX_PLACED_STATE_BYTES && shards.some(isNew)) {
+    const message = `the state has ${state.bytes} bytes, too many to add addresses of copies: delete resources first`;
+    return refuse('limit_exceeded', message);
+  }
+  for (const { shard, address } of shards) {
+    const row = state.assignments.get(shard);
+    if (row?.replicas.includes(broker) === true && addressOf(row, broker) !== address)
+      state.putAssignment(withCopyAddress(row, broker, address));
+    yield;
+  }
+  return done(null);
+}
+
+/** Marks copies of a broker as failed, and clears the marks of those that work again. */
+export function* markCopies(state: ClusterState, command: CommandOf<'markCopies'>): Sliced<Outcome> {
+  const refusal = notServing(state, command);
+  if (refusal !== null) return refusal;
+  const { broker } = command;
+  for (const { shard, generation, error } of command.shards) {
+    const row = state.assignments.get(shard);
+    // The broker has promised not to serve the shard at the reported generation, and at no other.
+    if (row?.generation === generation && row.replicas.includes(broker)) {
+      if (error === null) clear(state, row, broker);
+      else mark(state, row, broker, error);
+    }
+    yield;
+  }
+  return done(null);
+}
+
+function mark(state: ClusterState, row: AssignmentRow, broker: string, error: string): void {
+  const leaves = canSpare(row, broker, servingIn(state));
+  const isMarked = hasFailed(row, broker);
+  if (isMarked && !leaves) return;
+  const added = isMarked ? [] : [{ broker, atMs: state.timeMs, error: cut(error, MAX_DETAIL_CHARS) }];
+  const marked = withCopyFacts(row, { ...row, failedCopies: [...(row.failedCopies ?? []), ...added] });
+  const change = leaves ? withoutCopy(row, broker) : {};
+  state.noteEvent(inSyncEvent(row, change.inSync ?? row.inSync));
+  rewrite(state, marked, change);
+}
+
+function clear(state: ClusterState, row: AssignmentRow, broker: string): void {
+  if (!hasFailed(row, broker)) return;
+  const failedCopies = row.failedCopies?.filter((each) => each.broker !== broker) ?? [];
+  const cleared = withCopyFacts(row, { ...row, failedCopies });
+  // A leader's copy may have lost records that only a follower has now. New records must not share their epoch.
+  const opensEpoch = row.leader === broker && row.inSync.includes(broker);
+  rewrite(state, cleared, opensEpoch ? reopened(row) : {}, { opensEpoch });
+}

@@ -1,0 +1,79 @@
+import { canSpare, hasFailed, hasFeature, isServing } from '../../../placement/model/index.ts';
+import type { Command, CommandOf } from '../../command/index.ts';
+import type { HeartbeatParams } from '../../node/index.ts';
+import { unawaited } from '../../platform/unawaited.ts';
+import { rowsWithCopyOn, type AssignmentRow, type StateView } from '../../state/index.ts';
+import type { ReportedCopies } from './copy-states.ts';
+
+type Mark = CommandOf<'markCopies'>['shards'][number];
+
+/** The most marks in one entry. The next heartbeat brings the others. */
+const MARKS_PER_ENTRY = 500;
+
+/**
+ * Keeps `failedCopies` of the rows in step with the heartbeats. Every heartbeat repeats a broker's failed copies, so an
+ * entry that is lost or stale needs no retry.
+ */
+export class CopyMarks {
+  readonly #state: StateView;
+  readonly #propose: (command: Command) => Promise<unknown>;
+  /**
+   * The brokers that are known to have no marked copy. Finding the marks reads all rows of a broker, which would be too
+   * slow for every heartbeat.
+   */
+  readonly #unmarked = new Set<string>();
+  /** The brokers whose entry is in flight. */
+  readonly #writing = new Set<string>();
+
+  constructor(state: StateView, propose: (command: Command) => Promise<unknown>) {
+    this.#state = state;
+    this.#propose = propose;
+  }
+
+  /** Proposes the marks that a heartbeat sets or clears. The lease does not wait for that entry. */
+  note(params: HeartbeatParams, copies: ReportedCopies): void {
+    const { broker, incarnation } = params;
+    if (this.#writing.has(broker) || !hasFeature(this.#state, 'failedCopies')) return;
+    const isComplete = params.moreCopyStates !== true && params.moreUnserved !== true;
+    const marks = [...this.#toSet(broker, copies), ...(isComplete ? this.#toClear(broker, copies) : [])];
+    if (marks.length === 0) return;
+    this.#writing.add(broker);
+    const shards = marks.slice(0, MARKS_PER_ENTRY);
+    const ended = (): void => void this.#writing.delete(broker);
+    unawaited(this.#propose({ type: 'markCopies', broker, incarnation, shards }).then(ended, ended));
+  }
+
+  /** Call this for every row that changes. */
+  changed({ failedCopies }: AssignmentRow): void {
+    for (const { broker } of failedCopies ?? []) this.#unmarked.delete(broker);
+  }
+
+  forget(broker: string): void {
+    this.#unmarked.delete(broker);
+  }
+
+  /** Call this if changes of rows were missed. */
+  rescan(): void {
+    this.#unmarked.clear();
+  }
+
+  *#toSet(broker: string, copies: ReportedCopies): Iterable<Mark> {
+    const { assignments, brokers } = this.#state;
+    const serves = (id: string): boolean => isServing(brokers.get(id));
+    for (const [shard, { state, generation, error = '' }] of copies) {
+      const row = assignments.get(shard);
+      if (state !== 'failed' || row?.generation !== generation) continue;
+      if (!hasFailed(row, broker) || canSpare(row, broker, serves)) yield { shard, generation, error };
+    }
+  }
+
+  #toClear(broker: string, copies: ReportedCopies): Mark[] {
+    if (this.#unmarked.has(broker)) return [];
+    const marked = rowsWithCopyOn(this.#state, broker).filter((row) => hasFailed(row, broker));
+    if (marked.length === 0) this.#unmarked.add(broker);
+    // A copy that loads may only be trying again. It keeps its mark, and with it the time of its replacement.
+    return marked
+      .filter(({ shard }) => (copies.get(shard)?.state ?? 'copying') === 'copying')
+      .map(({ shard, generation }) => ({ shard, generation, error: null }));
+  }
+}
