@@ -29,7 +29,7 @@ const EXPORTS = {
   './client': {
     values: `
       AdminClient BrokerClient ERRORS EvenkeelError appendRefusal connectRouter createSystemClock
-      createSystemRandom createWebSocketNet joinCluster ownerHeaders shardOf startBroker stateByKey
+      createSystemRandom createWebSocketNet joinCluster manageCopies ownerHeaders shardOf startBroker stateByKey
       storageChecks`,
     types: `
       ActiveShard AdminAnswer AdminArguments AdminClientOptions AdminMethod AdminParams AdminResult

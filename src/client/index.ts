@@ -91,3 +91,6 @@ export type {
   StoredRecord,
 } from './kit/storage/storage.ts';
 export { storageChecks, type StorageCheck, type StorageCheckOptions } from './kit/storage/checks.ts';
+export { manageCopies, type ManagedCopies } from './copies/manage-copies.ts';
+export type { CopiesOptions } from './copies/options.ts';
+export type { Copy, Following, NewCopy, Peer, Position, Progress } from './copies/copy.ts';

@@ -30,6 +30,13 @@ export function wholeNumber(min: number, max = Number.MAX_SAFE_INTEGER): Rule {
   };
 }
 
+export function withMethods(...names: string[]): Rule {
+  return {
+    expected: `an object with the methods ${names.join(', ')}`,
+    accepts: (value) => names.every((name) => typeof Object(value)[name] === 'function'),
+  };
+}
+
 export function required(rule: Rule): Rule {
   return { ...rule, isRequired: true };
 }

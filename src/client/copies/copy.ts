@@ -2,7 +2,7 @@
 
 /**
  * How far a copy has come. It is stored and replicated with the data, and survives a restart. Of two copies, the one with the higher
- * `epoch`, or else the higher `end`, is ahead. An empty copy has 0 for both.
+ * `epoch`, or else the higher `end`, is ahead. An empty copy has the `end` 0.
  */
 export interface Position {
   /** The last epoch that `lead` or a write has stored. */
@@ -51,8 +51,8 @@ export interface Progress {
 }
 
 /**
- * One copy of a shard in an engine that replicates by itself. The library makes one call at a time, but the work of `run` goes on
- * beside them. If a call throws or hangs, the copy counts as failed, and is closed and opened again.
+ * One copy of a shard in an engine that replicates by itself. The library makes one call at a time, but the work of `run` and
+ * the questions to peers go on beside them. If a call throws or hangs, the copy counts as failed, and is closed and opened again.
  */
 export interface Copy {
   /** Where other copies and clients reach this copy, up to 256 bytes. The cluster passes it on unchanged. */

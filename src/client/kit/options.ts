@@ -9,7 +9,7 @@ import {
   required,
   TEXT,
   wholeNumber,
-  type Rule,
+  withMethods,
   type Rules,
 } from '../connecting/option-checks.ts';
 import type { BrokerLog } from '../replica/log.ts';
@@ -121,11 +121,4 @@ const APPEND_RULES: Rules<AppendOptions> = {
 /** @throws {EvenkeelError} `invalid_argument` */
 export function checkAppendOptions(options: AppendOptions): void {
   checkOptions('append', options, APPEND_RULES);
-}
-
-function withMethods(...names: string[]): Rule {
-  return {
-    expected: `an object with the methods ${names.join(', ')}`,
-    accepts: (value) => names.every((name) => typeof Object(value)[name] === 'function'),
-  };
 }

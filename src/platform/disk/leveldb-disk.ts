@@ -1,5 +1,4 @@
-import { constants } from 'node:fs';
-import { access, open, mkdir, readdir, readFile, realpath, rename, rm, stat, statfs } from 'node:fs/promises';
+import { open, readdir, realpath, rm, stat } from 'node:fs/promises';
 import type { FileHandle } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import type { ClassicLevel } from 'classic-level';
@@ -10,6 +9,7 @@ import { EvenkeelError } from '../../errors.ts';
 import { causeCode, codeOf, diskError, isSystemRefusal, reasonOf } from './errors.ts';
 import { trackFiles } from './file-tracker.ts';
 import { findDamagedTable, hasGap, readManifest } from './leveldb-tables.ts';
+import { freeBytes, list, makeDirectory, plain, readWhole, replaceFile } from './plain-files.ts';
 import { Reclaimer } from './reclaimer.ts';
 
 /** In Node, `Level` is `ClassicLevel`. Its type leaves out the methods that browsers lack, such as `compactRange`. */
@@ -199,78 +199,6 @@ class LevelStore implements KeyValueStore {
   }
 }
 
-/** Why a path cannot be a data directory, by error code. */
-const UNUSABLE: ReadonlyMap<string, string> = new Map([
-  ['EEXIST', 'it is a file'],
-  ['ENOTDIR', 'a part of its path is a file'],
-  ['EACCES', 'this user may not write to it'],
-  ['EPERM', 'this user may not write to it'],
-  ['EROFS', 'the file system is read-only'],
-]);
-
-async function makeDirectory(directory: string): Promise<void> {
-  try {
-    await mkdir(directory, { recursive: true, mode: 0o700 });
-    await access(directory, constants.W_OK | constants.X_OK);
-    await syncParent(directory);
-  } catch (error) {
-    const why = UNUSABLE.get(codeOf(error) ?? '');
-    if (why !== undefined) {
-      const text = `${directory} cannot be a data directory: ${why}. Choose one that this user may write to`;
-      throw new EvenkeelError('invalid_argument', text);
-    }
-    throw diskError(error, `cannot make the directory ${directory}`);
-  }
-}
-
-/**
- * Syncs the parent of a directory, where that is possible. The parent may be unreadable for this user, as
- * with mode 711, or lie on a read-only file system.
- */
-async function syncParent(directory: string): Promise<void> {
-  try {
-    await syncDirectory(dirname(resolve(directory)));
-  } catch (error) {
-    if (!['EACCES', 'EPERM', 'EROFS', 'EINVAL'].includes(codeOf(error) ?? '')) throw error;
-  }
-}
-
-async function list(directory: string): Promise<string[]> {
-  try {
-    return (await readdir(directory)).sort();
-  } catch (error) {
-    if (codeOf(error) === 'ENOENT') return [];
-    throw diskError(error, `cannot list the directory ${directory}`);
-  }
-}
-
-async function readWhole(path: string): Promise<Uint8Array | null> {
-  try {
-    return plain(await readFile(path));
-  } catch (error) {
-    // No file can have a path that is too long, or that leads through another file.
-    if (['ENOENT', 'ENOTDIR', 'ENAMETOOLONG'].includes(codeOf(error) ?? '')) return null;
-    throw diskError(error, `cannot read ${path}`);
-  }
-}
-
-async function replaceFile(path: string, data: Uint8Array): Promise<void> {
-  const beside = `${path}.new`;
-  try {
-    const file = await open(beside, 'w', 0o600);
-    try {
-      await file.writeFile(data);
-      await file.sync();
-    } finally {
-      await file.close();
-    }
-    await rename(beside, path);
-    await syncDirectory(dirname(path));
-  } catch (error) {
-    throw diskError(error, `cannot write ${path}`);
-  }
-}
-
 async function openFixedFile(path: string, sizeBytes: number): Promise<FixedFile> {
   try {
     return new PlainFixedFile(await open(path, 'r+'), path);
@@ -315,16 +243,6 @@ class PlainFixedFile implements FixedFile {
     } catch (error) {
       throw diskError(error, `cannot close ${this.#path}`);
     }
-  }
-}
-
-async function freeBytes(directory: string): Promise<number | null> {
-  try {
-    const { blocks, bavail, bsize } = await statfs(directory);
-    // ramfs, a tmpfs without a limit and some FUSE file systems report no blocks at all.
-    return blocks === 0 ? null : bavail * bsize;
-  } catch {
-    return null;
   }
 }
 
@@ -416,15 +334,6 @@ async function claim(directory: string): Promise<string> {
   return path;
 }
 
-async function syncDirectory(directory: string): Promise<void> {
-  const handle = await open(directory, 'r');
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
-}
-
 function inUse(directory: string): EvenkeelError {
   return new EvenkeelError(
     'directory_in_use',
@@ -448,12 +357,4 @@ function storeError(error: unknown, directory: string): EvenkeelError {
 
 function isLocked(error: unknown): boolean {
   return causeCode(error) === 'LEVEL_LOCKED' && !isSystemRefusal(error);
-}
-
-/**
- * Returns the bytes as a plain Uint8Array, without copying. LevelDB and `fs` return Buffers, whose `slice`
- * behaves differently.
- */
-function plain(data: Uint8Array): Uint8Array {
-  return new Uint8Array(data.buffer, data.byteOffset, data.byteLength);
 }

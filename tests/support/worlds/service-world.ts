@@ -21,9 +21,13 @@ export class ServiceWorld extends ServerWorld {
 
   static async start(seed = 1) {
     const world = new ServiceWorld(seed);
-    world.nodes = await world.quorum();
-    world.admin = new AdminClient(world.connection(world.process('admin')));
+    await world.connect();
     return world;
+  }
+
+  protected async connect() {
+    this.nodes = await this.quorum();
+    this.admin = new AdminClient(this.connection(this.process('admin')));
   }
 
   connection(process: SimProcess) {

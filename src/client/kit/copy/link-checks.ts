@@ -7,7 +7,7 @@ import { messageOf } from '../../../platform/thrown.ts';
 import { unawaited } from '../../../platform/unawaited.ts';
 import { LINK_REPORTED_AFTER_MS, MAX_LINKS, type LinksMessage } from '../../../protocol/index.ts';
 import type { BrokerView } from '../../session/broker-view.ts';
-import type { BrokerLog } from '../broker-options.ts';
+import type { BrokerLog } from '../../replica/log.ts';
 import { checkLink } from './check-link.ts';
 import { COPY_ADDRESS, COPY_PATH } from './protocol.ts';
 

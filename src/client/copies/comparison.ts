@@ -1,0 +1,66 @@
+import { isServing } from '../../../placement/model/broker/broker.ts';
+import type { LogPosition } from '../../../placement/model/shard/newest.ts';
+import type { ShardReportMessage, WatchedAssignment } from '../../protocol/index.ts';
+import type { Leadership } from '../replica/leadership.ts';
+import { Opening } from '../replica/opening.ts';
+import type { BrokerView } from '../session/broker-view.ts';
+import type { Copy, Position } from './copy.ts';
+import type { Engine } from './engine.ts';
+import { isMarkedFailed, peerOf } from './roles.ts';
+
+/** How long a leader that needs no witness waits for the position of a peer, ms. */
+const PEER_MS = 500;
+
+export function asLogPosition({ epoch, end }: Position): LogPosition {
+  return { lastEpoch: epoch, end };
+}
+
+interface Comparison {
+  readonly row: WatchedAssignment;
+  readonly view: BrokerView;
+  readonly position: Position;
+  readonly isUncompared: boolean;
+}
+
+/** Compares a copy that is to lead with the other copies in sync, by the rules of the kit (docs/internals/histories.md). */
+export async function compare(
+  engine: Engine<Copy>,
+  { row, view, position, isUncompared }: Comparison,
+): Promise<'mayLead' | 'isBehind' | 'awaitsWitness'> {
+  const opening = new Opening({ epoch: row.epoch, ...asLogPosition(position) }, isUncompared);
+  const others = row.inSync.filter((id) => id !== row.leader);
+  const peers = others
+    .filter((id) => isServing(view.brokers.get(id)) && !isMarkedFailed(row, id))
+    .flatMap((id) => peerOf(row, id) ?? []);
+  const behind = await Promise.all(
+    peers.map(async (peer) => {
+      const theirs = await engine.position(peer, isUncompared ? undefined : PEER_MS).catch(() => null);
+      if (theirs !== null) opening.noteWitness(peer.broker);
+      return theirs !== null && opening.isBehind(asLogPosition(theirs));
+    }),
+  );
+  if (behind.includes(true)) return 'isBehind';
+  return opening.awaitsWitness(others) ? 'awaitsWitness' : 'mayLead';
+}
+
+/** A leader that another copy in sync is ahead of. It serves nothing, and reports itself out of sync. */
+export class BehindLeader implements Leadership {
+  readonly isBehind = true;
+  readonly awaitsComparison = false;
+  readonly needsOffsetReports = false;
+  readonly row: WatchedAssignment;
+
+  constructor(row: WatchedAssignment) {
+    this.row = row;
+  }
+
+  offsets(): ShardReportMessage {
+    return { shard: this.row.shard, generation: this.row.generation, leaderOffset: 0, followers: {} };
+  }
+
+  change(): ShardReportMessage {
+    return { ...this.offsets(), inSync: this.row.inSync.filter((id) => id !== this.row.leader) };
+  }
+
+  answered(): void {}
+}

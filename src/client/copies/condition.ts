@@ -1,0 +1,71 @@
+import type { WatchedAssignment } from '../../protocol/index.ts';
+import { reportedErrorOf } from '../session/unserved-report.ts';
+import { isMarkedFailed } from './roles.ts';
+
+type Work = 'loading' | 'copying';
+
+/** What a heartbeat says about one copy. */
+interface Said {
+  readonly state: Work | 'failed';
+  readonly done?: number;
+  readonly error?: string;
+}
+
+/** Whether a copy loads, copies or has failed, and what the cluster has been told of that. */
+export class CopyCondition {
+  #work: { readonly state: Work; done?: number } | null = { state: 'loading' };
+  #hasFailed = false;
+  #error = '';
+  /** The last generation at which the copy had failed. The cluster may act on that report for as long as the generation lasts. */
+  #failedAt: number | null = null;
+
+  get hasFailed(): boolean {
+    return this.#hasFailed;
+  }
+
+  /** Whether the engine is being opened, and has not failed. */
+  get isLoading(): boolean {
+    return this.#work?.state === 'loading' && !this.#hasFailed;
+  }
+
+  mayLead({ generation }: WatchedAssignment): boolean {
+    return !this.#hasFailed && generation !== this.#failedAt;
+  }
+
+  /** Returns the function with which the program says how far it is. A failed copy that gets on with a snapshot works again. */
+  begin(state: Work): (done: number) => void {
+    const work: { readonly state: Work; done?: number } = { state };
+    this.#work = work;
+    return (done) => {
+      if (work !== this.#work || !Number.isFinite(done)) return;
+      if (state === 'copying' && done > (work.done ?? Infinity)) this.works();
+      work.done = Math.min(Math.max(0, Math.floor(done)), Number.MAX_SAFE_INTEGER);
+    };
+  }
+
+  end(): void {
+    this.#work = null;
+  }
+
+  works(): void {
+    this.#hasFailed = false;
+  }
+
+  /** Returns whether the failure is news. */
+  fail(error: unknown, row: WatchedAssignment | undefined): boolean {
+    const text = reportedErrorOf(error);
+    const isNews = !this.#hasFailed || text !== this.#error;
+    this.#hasFailed = true;
+    this.#error = text;
+    this.#failedAt = row?.generation ?? this.#failedAt;
+    return isNews;
+  }
+
+  /** Returns what the next heartbeat says. A failure is repeated until the cluster has marked it, even if the copy works again. */
+  report(row: WatchedAssignment, self: string): Said | null {
+    const isOpen = row.generation === this.#failedAt && !isMarkedFailed(row, self);
+    if (!this.#hasFailed && !isOpen) return this.#work && { ...this.#work };
+    this.#failedAt = row.generation;
+    return { state: 'failed', error: this.#error };
+  }
+}

@@ -1,0 +1,375 @@
+import { settingsOf, type BrokerSettings } from '../../../placement/model/broker/broker.ts';
+import { EvenkeelError } from '../../errors.ts';
+import { logGiveUp } from '../../platform/give-up.ts';
+import type { Random } from '../../platform/random.ts';
+import { ResettableTimer } from '../../platform/resettable-timer.ts';
+import { asError } from '../../platform/thrown.ts';
+import { unawaited } from '../../platform/unawaited.ts';
+import { sleep } from '../../platform/waits.ts';
+import type { BrokerAnswers, DiscardMessage, Inventory } from '../../protocol/index.ts';
+import type { Connecting } from '../connecting/connection-options.ts';
+import { AwakeClock } from '../replica/awake-clock.ts';
+import { Confirmer } from '../replica/confirmer.ts';
+import { CopyReporter, type PositionOf } from '../replica/copy-reporter.ts';
+import { DiscardQuestions } from '../replica/discard-questions.ts';
+import { inventoryOf, knownIn } from '../replica/inventory.ts';
+import type { Leadership } from '../replica/leadership.ts';
+import type { BrokerLog } from '../replica/log.ts';
+import { leaveCluster, membershipHandlers, RENEWAL_WARNING, type Joining } from '../replica/membership.ts';
+import { Reporter } from '../replica/reporter.ts';
+import { adaptStoreCount, storeIdCheck } from '../replica/store-count.ts';
+import { UncomparedCopies } from '../replica/uncompared.ts';
+import { BrokerClient } from '../session/broker-client.ts';
+import { SHARDS_PER_REQUEST } from '../session/broker-connection.ts';
+import type { ViewUpdate } from '../session/broker-view.ts';
+import { LoadReporter } from '../session/load-reporter.ts';
+import { SendQueue } from '../session/send-queue.ts';
+import { errorLineOf } from '../session/unserved-report.ts';
+import { asLogPosition } from './comparison.ts';
+import type { Copy } from './copy.ts';
+import { NO_POSITION, type CopyDirectory, type Entry } from './directory.ts';
+import type { LedCopy } from './led-copy.ts';
+import { ManagedCopy, setAside, type CopyHost } from './managed-copy.ts';
+import type { CopiesOptions } from './options.ts';
+import { peerOf, rowOf } from './roles.ts';
+
+const DEFAULT_ANSWER_MS = 5_000;
+/** Calls that have waited this long count as stalled, ms. */
+const STALLED_MS = 2_000;
+const LOADED_POLL_MS = 100;
+
+interface Surroundings {
+  readonly connecting: Connecting;
+  readonly random: Random;
+  readonly log: BrokerLog;
+  readonly directory: CopyDirectory;
+  readonly joining: Joining;
+}
+
+/** A running broker of `manageCopies`: its session with the cluster, wired to its copies. */
+export class CopyBroker<C extends Copy> {
+  readonly client: BrokerClient;
+  readonly #id: string;
+  readonly #around: Surroundings;
+  readonly #awake: AwakeClock;
+  readonly #host: CopyHost<C>;
+  readonly #copies = new Map<string, ManagedCopy<C>>();
+  readonly #led = new Map<string, Leadership>();
+  readonly #reporter: Reporter;
+  readonly #confirmer: Confirmer;
+  readonly #copyReporter: CopyReporter;
+  readonly #loads: LoadReporter;
+  readonly #addresses: SendQueue;
+  readonly #checkStoreId: () => void;
+  readonly #leaseEnd: ResettableTimer;
+  #term = 0;
+  #hadLease = false;
+  /** Whether an update came while the view was too old to act on. */
+  #hasMissed = true;
+  #freeBytes: number | null = null;
+  #upkeep: Promise<void> | null = null;
+  #upkeepError = '';
+  #isQuiescing = false;
+  #stopping: Promise<void> | null = null;
+
+  constructor(options: CopiesOptions<C>, around: Surroundings) {
+    const { id, open, answerMs = DEFAULT_ANSWER_MS } = options;
+    const { directory, log } = around;
+    const { clock } = around.connecting;
+    this.#id = id;
+    this.#around = around;
+    const client = (this.client = this.#newClient(options));
+    this.#awake = new AwakeClock(clock);
+    this.#leaseEnd = new ResettableTimer(clock);
+    this.#reporter = new Reporter(client, clock, this.#led);
+    this.#confirmer = new Confirmer(client, clock, this.#led);
+    this.#copyReporter = new CopyReporter(client, () => this.#positionOf);
+    this.#addresses = new SendQueue(client, clock, (shards) => this.#sendAddresses(shards));
+    this.#checkStoreId = storeIdCheck(id, client, directory.identity, this.#fail);
+    this.#loads = new LoadReporter({
+      clock,
+      served: () =>
+        this.#served().map(([{ entry, sizeBytes }, leadership]) => ({
+          shard: entry.shard,
+          leadership,
+          sizeBytes,
+        })),
+      send: (loads) => client.reportLoads(loads),
+      onRefused: ({ code, message }) => log.warn({ code }, `loads are not reported: ${message}`),
+    });
+    directory.identity.onRenewal = () => log.warn({}, RENEWAL_WARNING);
+    this.#host = {
+      self: id,
+      clock: this.#awake,
+      log,
+      answerMs,
+      client,
+      directory,
+      open,
+      uncompared: new UncomparedCopies(id, directory.identity.stoppedCleanly),
+      questions: new DiscardQuestions(client, clock),
+      onLeadership: (shard, leadership) => this.#noteLeadership(shard, leadership),
+      onChange: (shard) => this.#reporter.changed(shard),
+      onOpened: (shard) => this.#addresses.add(shard),
+    };
+  }
+
+  /** Opens the copies that the directory has, and connects to the cluster meanwhile. */
+  start(): void {
+    for (const entry of this.#around.directory.entries.values()) this.#manage(entry);
+    this.client.start();
+  }
+
+  shards(): { readonly shard: string; readonly epoch: number }[] {
+    return this.#served().map(([, { row }]) => ({ shard: row.name ?? row.shard, epoch: row.epoch }));
+  }
+
+  async run<T>(name: string, work: (copy: C, epoch: number) => T | Promise<T>): Promise<T> {
+    // No write may be newer than the stored position in the cluster's history.
+    const flushed = this.#around.directory.seen.flush();
+    if (flushed !== null) await flushed;
+    const row = this.client.view.named(name);
+    const managed = row && this.#copies.get(row.shard);
+    const led = managed && this.#servedBy(managed);
+    if (!led) {
+      const owner = row && row.leader !== this.#id && { owner: { leader: row.leader, epoch: row.epoch } };
+      const message = `broker ${this.#id} does not lead ${name} now; resolve its leader and retry`;
+      throw new EvenkeelError('unavailable', message, { ...owner });
+    }
+    this.#loads.add(led, 1);
+    return led.run(() => work(managed.copy!, led.row.epoch));
+  }
+
+  async close(timeoutMs: number | undefined): Promise<void> {
+    if (this.#stopping !== null) return this.#stopping;
+    const { gaveUp = [] } = await this.client.close({ timeoutMs, quiesce: this.#quiesce });
+    for (const error of gaveUp) logGiveUp(this.#around.log, error);
+    await this.stop();
+  }
+
+  async leave(drain: boolean): Promise<void> {
+    const { connecting, log } = this.#around;
+    const isRunning = (): boolean => this.#stopping === null;
+    await leaveCluster(this.client, {
+      drain,
+      clock: connecting.clock,
+      log,
+      quiesce: this.#quiesce,
+      isRunning,
+    });
+    await this.stop();
+  }
+
+  /** Closes all copies without telling the cluster. */
+  stop(reason: Error | null = null): Promise<void> {
+    return (this.#stopping ??= this.#stop(reason));
+  }
+
+  async #stop(reason: Error | null): Promise<void> {
+    const { directory, joining } = this.#around;
+    this.client.stop();
+    this.#loads.close();
+    this.#leaseEnd.clear();
+    await Promise.all([this.#upkeep, ...Array.from(this.#copies.values(), (copy) => copy.stop())]);
+    this.#awake.close();
+    await directory.close(reason === null && this.#host.uncompared.isEmpty);
+    joining.onStopped(reason);
+  }
+
+  readonly #fail = (error: unknown): void => unawaited(this.stop(asError(error)));
+
+  readonly #quiesce = (): boolean => {
+    this.#isQuiescing = true;
+    return [...this.#copies.values()].every(({ led }) => led?.isIdle ?? true);
+  };
+
+  #servedBy({ led }: ManagedCopy<C>): LedCopy | null {
+    return led?.row.state === 'active' && !this.#isQuiescing ? led : null;
+  }
+
+  #served(): (readonly [ManagedCopy<C>, LedCopy])[] {
+    return [...this.#copies.values()].flatMap((copy) => {
+      const led = this.#servedBy(copy);
+      return led === null ? [] : [[copy, led] as const];
+    });
+  }
+
+  #manage(entry: Entry): void {
+    const copy = new ManagedCopy(this.#host, entry);
+    this.#copies.set(entry.shard, copy);
+    unawaited(
+      copy.ended.then(() => {
+        if (this.#around.directory.entries.get(entry.shard) === entry) return;
+        this.#copies.delete(entry.shard);
+        this.#follow(entry.shard);
+      }),
+    );
+  }
+
+  #follow(shard: string): void {
+    const { view, isViewCurrent } = this.client;
+    const row = view.assignments.get(shard);
+    const copy = this.#copies.get(shard);
+    if (isViewCurrent) this.#host.uncompared.noteRow(shard, row);
+    copy?.wake();
+    this.#addresses.add(shard);
+    if (copy !== undefined || !isViewCurrent || this.#stopping !== null) return;
+    if (row !== undefined && row.resourceRevision !== null)
+      this.#manage(this.#around.directory.add(shard, row.resourceRevision));
+  }
+
+  #update(update: ViewUpdate): void {
+    const { view, isViewCurrent } = this.client;
+    const isAll = update.kind === 'all' || this.#hasMissed || update.brokers.length > 0;
+    this.#hasMissed = !isViewCurrent;
+    if (isViewCurrent) this.#host.uncompared.begin(view.assignments.values());
+    for (const shard of isAll ? new Set([...this.#copies.keys(), ...view.assignments.keys()]) : update.shards)
+      this.#follow(shard);
+    this.#checkStoreId();
+  }
+
+  #noteLeadership(shard: string, leadership: Leadership | null): void {
+    if (leadership === null) return void this.#led.delete(shard);
+    this.#led.set(shard, leadership);
+    if (leadership.row.state === 'assigning') this.#confirmer.opened(shard);
+    this.#reporter.changed(shard);
+  }
+
+  #sendAddresses(shards: readonly string[]): Promise<void> | null {
+    const addresses = shards.flatMap((shard) => {
+      const managed = this.#copies.get(shard);
+      const row = managed && rowOf(this.client, managed.entry);
+      const address = managed?.condition.isLoading === false ? managed.copy?.address : undefined;
+      return row && address !== undefined && peerOf(row, this.#id)?.address !== address
+        ? { shard, address }
+        : [];
+    });
+    return addresses.length === 0 ? null : this.client.reportAddresses(addresses);
+  }
+
+  readonly #positionOf: PositionOf = ({ shard, resourceRevision }) => {
+    const copy = this.#copies.get(shard);
+    if (copy?.condition.isLoading === true || resourceRevision === null) return null;
+    const position = copy?.entry.resourceRevision === resourceRevision ? copy.entry.position : NO_POSITION;
+    return {
+      ...asLogPosition(position),
+      hasAside: this.#around.directory.hasAside({ shard, resourceRevision }),
+    };
+  };
+
+  #beat({ term, loadReportMs }: BrokerAnswers['heartbeat']): void {
+    const isNewTerm = term !== this.#term;
+    this.#term = term;
+    this.#noteLease();
+    this.#reporter.beat(isNewTerm);
+    this.#copyReporter.beat(isNewTerm);
+    this.#confirmer.beat();
+    this.#addresses.flushSoon();
+    this.#host.questions.beat();
+    this.#loads.beat(loadReportMs);
+    this.#upkeep ??= this.#keepUp().finally(() => (this.#upkeep = null));
+  }
+
+  /** Lets the leaders stand by at the end of the lease, and lead again with a new one. */
+  #noteLease(): void {
+    const hasLease = this.client.hasLease();
+    if (hasLease !== this.#hadLease) for (const copy of this.#copies.values()) copy.wake();
+    this.#hadLease = hasLease;
+    if (!hasLease) return;
+    this.#leaseEnd.set(() => this.#noteLease(), this.client.leaseLeftMs + 1);
+    this.#around.joining.onLease();
+  }
+
+  /** Runs only after an answered heartbeat, so nothing is deleted while the cluster refuses the broker. */
+  async #keepUp(): Promise<void> {
+    const { directory, log } = this.#around;
+    if (this.client.isViewCurrent) directory.known = knownIn(this.client.view);
+    try {
+      this.#freeBytes = await directory.freeBytes();
+      await directory.aside.deleteOld();
+      await Promise.all([directory.save(), directory.seen.flush()]);
+      this.#upkeepError = '';
+    } catch (error) {
+      if (errorLineOf(error) !== this.#upkeepError) log.warn({}, (this.#upkeepError = errorLineOf(error)));
+    }
+    // A failure is ignored, since the next heartbeat sends the report again.
+    this.client.reportKept(directory.aside.kept).catch(() => {});
+  }
+
+  /** Returns the copies with records, once each has shown its position or has failed. */
+  async #discards(): Promise<DiscardMessage[]> {
+    const isLoading = (): boolean => [...this.#copies.values()].some(({ condition }) => condition.isLoading);
+    for (const copy of this.#copies.values()) copy.wake();
+    while (this.#stopping === null && isLoading()) await sleep(this.#awake, LOADED_POLL_MS);
+    return Array.from(this.#copies.values(), ({ asDiscard }) => asDiscard);
+  }
+
+  async #inventory(): Promise<Inventory> {
+    const copies = (await this.#discards()).map(({ shard, resourceRevision, lastEpoch, end }) => ({
+      shard,
+      resourceRevision,
+      lastEpoch: end === 0 ? 0 : lastEpoch,
+    }));
+    const { view } = this.client;
+    return inventoryOf(view.revision > 0 ? knownIn(view) : this.#around.directory.known, copies);
+  }
+
+  async #keep(shards: readonly string[]): Promise<void> {
+    for (const copy of shards.flatMap((shard) => this.#copies.get(shard) ?? [])) {
+      await copy.stop();
+      await setAside(this.#host, copy.entry, copy.entry.position.end > 0);
+      if (this.#stopping === null) this.#manage(copy.entry);
+    }
+  }
+
+  async #keepDisplaced(
+    ask: (copies: readonly DiscardMessage[]) => Promise<readonly string[]>,
+  ): Promise<void> {
+    const copies = (await this.#discards()).filter(({ end }) => end > 0);
+    for (let at = 0; at < copies.length; at += SHARDS_PER_REQUEST)
+      await this.#keep(await ask(copies.slice(at, at + SHARDS_PER_REQUEST)));
+  }
+
+  #newClient(options: CopiesOptions<C>): BrokerClient {
+    const { id, clusterId, addresses = {}, labels, reportDeath } = options;
+    const { connecting, random, log, directory, joining } = this.#around;
+    const store = { identity: directory.identity, seen: directory.seen, records: directory };
+    return new BrokerClient({
+      ...connecting,
+      random,
+      clusterId,
+      reportDeath,
+      registration: {
+        id,
+        addresses,
+        ...settingsOf(options as Partial<BrokerSettings>),
+        ...(labels && { labels }),
+      },
+      store: adaptStoreCount(store, {
+        inventory: () => this.#inventory(),
+        keep: (shards) => this.#keep(shards),
+        replaced: (ask) => this.#keepDisplaced(ask),
+      }),
+      freeBytes: () => this.#freeBytes,
+      copyStates: () =>
+        [...this.#copies].flatMap(([shard, { entry, condition }]) => {
+          const row = rowOf(this.client, entry);
+          const said = row && condition.report(row, id);
+          return said ? { shard, ...said } : [];
+        }),
+      unserved: () =>
+        this.#served().flatMap(([, { row, stalledForMs: forMs }]) =>
+          forMs < STALLED_MS ? [] : { shard: row.shard, cause: 'appends_stall' as const, forMs },
+        ),
+      handlers: {
+        onRegistered: (incarnation, resumed) => {
+          log.info({ incarnation, resumed }, 'registered');
+          this.#update({ kind: 'all' });
+        },
+        onView: (update) => this.#update(update),
+        onHeartbeat: (answer) => this.#beat(answer),
+        ...membershipHandlers({ id, log, onTrouble: joining.onTrouble, fail: (error) => this.#fail(error) }),
+      },
+    });
+  }
+}

@@ -1,0 +1,109 @@
+import type { Clock } from '../../platform/clock.ts';
+import { ResettableTimer } from '../../platform/resettable-timer.ts';
+import type { Copy, Following, Peer, Position, Progress } from './copy.ts';
+import { isCount } from './directory.ts';
+
+/** A change of role may restart a server, so it gets this many times `answerMs`. */
+const ROLE_LIMITS = 6;
+const MAX_ADDRESS_BYTES = 256;
+const METHODS = ['position', 'standBy', 'lead', 'follow', 'progress', 'close'] as const;
+
+/** An open copy of the program, whose calls have time limits and whose answers are checked. A wrong offset could lose writes. */
+export class Engine<C extends Copy> {
+  readonly copy: C;
+  readonly #clock: Clock;
+  readonly #answerMs: number;
+
+  /** @param clock A clock that stands still while this process is paused. */
+  constructor(copy: C, clock: Clock, answerMs: number) {
+    this.copy = copy;
+    this.#clock = clock;
+    this.#answerMs = answerMs;
+  }
+
+  /** Throws unless what `open` has returned is a copy. */
+  check(): void {
+    const copy: Partial<Copy> = Object(this.copy);
+    const missing = METHODS.filter((name) => typeof copy[name] !== 'function');
+    if (missing.length > 0)
+      throw new TypeError(`open must return a copy, and this one lacks ${missing.join(', ')}`);
+    const { address } = copy;
+    if (
+      typeof address !== 'string' ||
+      !/^\P{Cc}+$/u.test(address) ||
+      Buffer.byteLength(address) > MAX_ADDRESS_BYTES
+    )
+      throw new TypeError(
+        `the address of a copy must be a text of 1 to ${MAX_ADDRESS_BYTES} bytes, on one line`,
+      );
+  }
+
+  async position(peer?: Peer, limitMs = this.#answerMs): Promise<Position> {
+    const { epoch, end } = Object(await this.#call('position', limitMs, () => this.copy.position(peer)));
+    return { epoch: counted(epoch, 'the epoch of position'), end: counted(end, 'the end of position') };
+  }
+
+  async progress(awaited: number): Promise<Progress> {
+    const { end, followers } = Object(
+      await this.#call('progress', this.#answerMs, () => this.copy.progress(awaited)),
+    );
+    if (typeof followers !== 'object' || followers === null || Symbol.iterator in followers)
+      throw new TypeError('the followers of progress must be a plain object');
+    for (const offset of Object.values(followers)) counted(offset, 'the offset of a follower');
+    return { end: counted(end, 'the end of progress'), followers };
+  }
+
+  async sizeBytes(): Promise<number | undefined> {
+    const size = await this.#call('sizeBytes', this.#answerMs, async () => this.copy.sizeBytes?.());
+    return size === undefined ? size : counted(size, 'sizeBytes');
+  }
+
+  standBy(): Promise<unknown> {
+    return this.#call('standBy', ROLE_LIMITS * this.#answerMs, () => this.copy.standBy());
+  }
+
+  lead(epoch: number): Promise<unknown> {
+    return this.#call('lead', ROLE_LIMITS * this.#answerMs, () => this.copy.lead(epoch));
+  }
+
+  /** Resolves with whether the copy follows. It has no time limit until its signal aborts. */
+  async follow(leader: Peer, following: Following): Promise<boolean> {
+    const { signal } = following;
+    const follows = (async () => this.copy.follow(leader, following))();
+    await unlessAborted(follows, signal);
+    if (!signal.aborted) return true;
+    await this.#call('follow, whose signal has aborted,', this.#answerMs, () => follows.catch(() => {}));
+    return false;
+  }
+
+  #call<T>(name: string, limitMs: number, call: () => Promise<T>): Promise<T> {
+    const timer = new ResettableTimer(this.#clock);
+    const endMs = this.#clock.now() + limitMs;
+    return new Promise<T>((resolve, reject) => {
+      const review = (): void => {
+        const leftMs = endMs - this.#clock.now();
+        if (leftMs > 0) timer.set(review, leftMs);
+        else reject(new Error(`${name} has not returned within ${limitMs} ms`));
+      };
+      review();
+      (async () => call())().then(resolve, reject);
+    }).finally(() => timer.clear());
+  }
+}
+
+/** Settles like the promise, or resolves with `null` once the signal has aborted. */
+export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T | null> {
+  return new Promise((resolve, reject) => {
+    const end = (): void => resolve(null);
+    if (signal.aborted) end();
+    signal.addEventListener('abort', end);
+    promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', end));
+  });
+}
+
+function counted(value: unknown, what: string): number {
+  if (isCount(value)) return value;
+  throw new TypeError(
+    `${what} must be a whole number from 0, not ${typeof value === 'number' ? value : typeof value}`,
+  );
+}

@@ -1,0 +1,288 @@
+import { isServing } from '../../../placement/model/broker/broker.ts';
+import { hasDeparted } from '../../../placement/model/broker/shutdown.ts';
+import { EvenkeelError } from '../../errors.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { ownValue } from '../../platform/encoding/own-value.ts';
+import type { ShardReportMessage, WatchedAssignment } from '../../protocol/index.ts';
+import { GoneFollowers, type Waiter } from '../replica/gone-followers.ts';
+import {
+  afterEvent,
+  isWhole,
+  mayLeaveAtOnce,
+  openInSync,
+  requiredCopies,
+  setToReport,
+  type InSyncEvent,
+  type InSyncState,
+} from '../replica/in-sync.ts';
+import type { Leadership } from '../replica/leadership.ts';
+import type { BrokerView } from '../session/broker-view.ts';
+import { appendRefusal } from '../session/min-in-sync.ts';
+import type { Progress } from './copy.ts';
+import { JoiningCopies } from './joining-copies.ts';
+import { isMarkedFailed } from './roles.ts';
+
+/** Offsets are counted from 1 here. The in-sync rules take an unknown copy for one at 0, and an engine's offset may be 0 too. */
+const FIRST = 1;
+
+interface Options {
+  readonly self: string;
+  readonly row: WatchedAssignment;
+  readonly view: BrokerView;
+  /** A clock that stands still while this process is paused. */
+  readonly clock: Clock;
+  /** The engine's offset once it leads. Earlier leaders may have acknowledged all of it. */
+  readonly end: number;
+  /** This broker's leadership in the previous epoch, if its engine has led ever since. */
+  readonly before: LedCopy | null;
+  /** Reads the clock, and returns whether the broker still has its lease. */
+  readonly hasLease: () => boolean;
+  /** Called when work has ended, so that the engine should be asked for its progress. */
+  readonly onWork: () => void;
+  /** Called when there may be something to report. */
+  readonly onChange: () => void;
+}
+
+/** A call of `run` that has no answer yet. */
+interface Call {
+  /** The offset that covers its work. It is `null` until the engine has been asked after that work. */
+  offset: number | null;
+  acknowledge: (() => void) | null;
+  readonly reject: (error: unknown) => void;
+}
+
+/** A copy that leads during one epoch, including the fence that ends it. It answers the calls that every required copy has. */
+export class LedCopy implements Leadership, Waiter {
+  readonly isBehind = false;
+  readonly awaitsComparison = false;
+  row: WatchedAssignment;
+  readonly #options: Omit<Options, 'before'>;
+  readonly #gone: GoneFollowers;
+  readonly #joining = new JoiningCopies();
+  readonly #calls = new Set<Call>();
+  #state: InSyncState;
+  #acknowledged: number;
+  #engineEnd: number;
+  /** How much work has ended, and how much of it the offsets cover. Work that has thrown counts too, since it may have written. */
+  readonly #work = { ended: 0, covered: 0 };
+  /** The generation at which the last question to the engine began. Older offsets may be those of a disk that is gone. */
+  #measuredAt = 0;
+  #progressAtMs = 0;
+  #isClosed = false;
+
+  constructor({ before, ...options }: Options) {
+    const { self, row, clock } = options;
+    const end = options.end + FIRST;
+    this.row = row;
+    this.#options = options;
+    this.#gone = new GoneFollowers(clock);
+    this.#engineEnd = options.end;
+    this.#acknowledged = end;
+    const earlier = before === null ? undefined : before.#state;
+    this.#state = openInSync({ self, row, end, nowMs: clock.now(), before: earlier });
+  }
+
+  get isIdle(): boolean {
+    return this.#calls.size === 0;
+  }
+
+  /** How long calls have been waiting without any being answered, ms. */
+  get stalledForMs(): number {
+    return this.isIdle ? 0 : this.#options.clock.now() - this.#progressAtMs;
+  }
+
+  /** Whether callers or a hand-over wait for the next offsets. */
+  get isAwaited(): boolean {
+    const { ended, covered } = this.#work;
+    return (
+      ended > covered ||
+      this.row.state === 'draining' ||
+      [...this.#calls].some(({ offset }) => offset !== null)
+    );
+  }
+
+  get needsOffsetReports(): boolean {
+    return this.row.move !== null || this.#state.row.inSync.length < this.row.replicas.length;
+  }
+
+  /** Whether this leadership continues with the row. It does through a fence, so that the calls under way get their answers. */
+  continuesWith({ epoch, state }: WatchedAssignment): boolean {
+    return epoch === this.row.epoch || (state === 'draining' && this.row.state === 'active');
+  }
+
+  update(row: WatchedAssignment): void {
+    this.row = row;
+    this.#take({ type: 'row', row, nowMs: this.#options.clock.now() });
+    this.#answer();
+  }
+
+  /** Runs the work, and resolves once every required copy has all that the engine had when the work ended. */
+  run<T>(work: () => T | Promise<T>): Promise<T> {
+    const refusal = appendRefusal(this.row, this.#state.row.inSync);
+    if (refusal !== null) return Promise.reject(refusal);
+    if (this.isIdle) this.#progressAtMs = this.#options.clock.now();
+    return new Promise((resolve, reject) => {
+      const call: Call = { offset: null, acknowledge: null, reject };
+      const noteEnd = (): void => {
+        this.#work.ended++;
+        this.#options.onWork();
+      };
+      this.#calls.add(call);
+      (async () => work())().then(
+        (result) => {
+          call.acknowledge = () => resolve(result);
+          noteEnd();
+        },
+        (error: unknown) => {
+          this.#calls.delete(call);
+          reject(error);
+          noteEnd();
+        },
+      );
+    });
+  }
+
+  /** Asks the engine for its progress, and answers what that allows. Returns whether any offset has changed. */
+  async measure(progress: (awaited: number) => Promise<Progress>): Promise<boolean> {
+    const { ended, covered } = this.#work;
+    const { generation } = this.#state.row;
+    const covers = [...this.#calls].filter(
+      ({ offset, acknowledge }) => offset === null && acknowledge !== null,
+    );
+    const { end, followers } = await progress(this.isAwaited ? requiredCopies(this.#state).length - 1 : 0);
+    if (this.#isClosed) return false;
+    if (end < this.#engineEnd)
+      throw new Error(`progress: the offset has gone back from ${this.#engineEnd} to ${end}`);
+    const before = this.#state.end;
+    this.#engineEnd = end;
+    this.#measuredAt = generation;
+    this.#work.covered = ended;
+    // An engine's own pings raise its offset too. Nobody waits for those.
+    if (ended > covered) this.#take({ type: 'appended', end: end + FIRST, nowMs: this.#options.clock.now() });
+    for (const call of covers) call.offset = end + FIRST;
+    const moved = [...this.#state.copies.keys()].filter((id) => this.#noteFollower(id, followers));
+    this.#answer();
+    if (!this.isIdle && this.#state.row.inSync.length > 2) this.#gone.watch(this);
+    if (this.needsOffsetReports) this.#options.onChange();
+    return moved.length > 0 || this.#state.end > before;
+  }
+
+  awaitedCopies(): string[] {
+    const { row, self, copies, end } = this.#state;
+    return row.inSync.filter((id) => id !== self && (copies.get(id)?.end ?? 0) < end);
+  }
+
+  goOnWithout(copy: string): void {
+    const nowMs = this.#options.clock.now();
+    if (!mayLeaveAtOnce(this.#state, copy, this.row.minInSync ?? 1, nowMs)) return;
+    this.#take({ type: 'refuses', copy, nowMs });
+    this.#options.onChange();
+  }
+
+  offsets(): ShardReportMessage {
+    const { row, copies, end: leaderEnd } = this.#state;
+    const followers: Record<string, number> = {};
+    for (const [id, { end }] of copies) if (end !== null) followers[id] = end - FIRST;
+    return { shard: this.row.shard, generation: row.generation, leaderOffset: leaderEnd - FIRST, followers };
+  }
+
+  change(): ShardReportMessage | null {
+    if (this.#isClosed || this.row.state === 'assigning' || this.#state.underWay !== null) return null;
+    const candidates = this.#candidates();
+    const mayJoin = (id: string): boolean =>
+      this.#isMeasured && (candidates.get(id) ?? 0) >= this.#acknowledged;
+    const change = setToReport(this.#state, this.#options.clock.now(), mayJoin);
+    const inSync = change ?? this.#state.row.inSync;
+    const isDrained = this.#isDrained(inSync);
+    if (change === null && !isDrained) return null;
+    this.#take({ type: 'recalled', acknowledged: Math.min(this.#acknowledged, this.#state.acknowledged) });
+    this.#take({ type: 'reported', inSync });
+    return { ...this.offsets(), inSync, ...(isDrained && { drained: true as const }) };
+  }
+
+  answered({ generation }: ShardReportMessage, accepted: boolean): void {
+    this.#take({ type: 'answered', generation, accepted });
+    this.#answer();
+  }
+
+  /** Ends the epoch. The next leader may or may not have the writes of the calls that still wait. */
+  close(): void {
+    this.#isClosed = true;
+    this.#gone.close();
+    this.#giveUp('has lost its leader during the call; ask the new leader whether it has the write');
+  }
+
+  get #isMeasured(): boolean {
+    return this.#measuredAt === this.#state.row.generation;
+  }
+
+  /** Takes a follower's offset, and returns whether it has changed. */
+  #noteFollower(copy: string, followers: Progress['followers']): boolean {
+    const { view, clock } = this.#options;
+    const storeId = view.brokers.get(copy)?.storeId;
+    const offset = typeof storeId === 'string' ? ownValue(followers, storeId) : undefined;
+    const before = this.#state.copies.get(copy)!;
+    if (offset === undefined) {
+      if (before.isAttached) this.#gone.lost(copy);
+      this.#take({ type: 'detached', copy, nowMs: clock.now() });
+      return false;
+    }
+    const end = Math.min(offset + FIRST, this.#state.end);
+    this.#take({ type: 'attached', copy, end, nowMs: clock.now() });
+    if (end !== before.end || end === this.#state.end) this.#gone.heard(copy);
+    return end !== before.end;
+  }
+
+  /** Returns the offsets of the connected copies that are not required, and that the cluster would take into the set. */
+  #candidates(): Map<string, number> {
+    const required = requiredCopies(this.#state);
+    const candidates = new Map<string, number>();
+    for (const [id, { end, isAttached }] of this.#state.copies) {
+      const broker = this.#options.view.brokers.get(id);
+      const isThere = broker !== undefined && isServing(broker) && !hasDeparted(broker);
+      if (isAttached && isThere && !required.includes(id) && !isMarkedFailed(this.row, id))
+        candidates.set(id, end ?? 0);
+    }
+    return candidates;
+  }
+
+  #isDrained(copies: readonly string[]): boolean {
+    const { state, move } = this.row;
+    if (state !== 'draining' || move === null || !copies.includes(move.to) || !this.#isMeasured) return false;
+    const isQuiet =
+      this.#work.covered === this.#work.ended && [...this.#calls].every(({ offset }) => offset !== null);
+    return isQuiet && copies.every((id) => isWhole(this.#state, id));
+  }
+
+  #take(event: InSyncEvent): void {
+    this.#state = afterEvent(this.#state, event);
+  }
+
+  #answer(): void {
+    const { clock, hasLease } = this.#options;
+    if (appendRefusal(this.row, this.#state.row.inSync) !== null)
+      return this.#giveUp('fell below minInSync during the call; too few copies may have the write');
+    if (this.#isClosed || !hasLease()) return;
+    const leader = { end: this.#state.end, acknowledged: this.#acknowledged };
+    const safe = Math.min(
+      this.#state.acknowledged,
+      this.#joining.limit(this.#candidates(), leader, clock.now()),
+    );
+    this.#acknowledged = Math.max(this.#acknowledged, safe);
+    for (const call of this.#calls) {
+      if (call.offset === null || call.offset > safe) continue;
+      this.#calls.delete(call);
+      this.#progressAtMs = clock.now();
+      call.acknowledge?.();
+    }
+  }
+
+  /** Work that still runs stays listed, so that a hand-over waits for it. */
+  #giveUp(what: string): void {
+    const message = `${this.row.name ?? this.row.shard} ${what}`;
+    for (const call of this.#calls) {
+      call.reject(new EvenkeelError('outcome_unknown', message));
+      if (call.acknowledge !== null || this.#isClosed) this.#calls.delete(call);
+    }
+  }
+}

@@ -1,0 +1,433 @@
+import { isAhead } from '../../../placement/model/shard/newest.ts';
+import { Backoff } from '../../platform/backoff.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { ResettableTimer } from '../../platform/resettable-timer.ts';
+import type { DiscardMessage, WatchedAssignment } from '../../protocol/index.ts';
+import type { DiscardQuestions } from '../replica/discard-questions.ts';
+import type { Leadership } from '../replica/leadership.ts';
+import type { BrokerLog } from '../replica/log.ts';
+import type { UncomparedCopies } from '../replica/uncompared.ts';
+import type { BrokerClient } from '../session/broker-client.ts';
+import { errorLineOf } from '../session/unserved-report.ts';
+import { asLogPosition, BehindLeader, compare } from './comparison.ts';
+import { CopyCondition } from './condition.ts';
+import type { Copy, NewCopy, Position } from './copy.ts';
+import type { CopyDirectory, Entry } from './directory.ts';
+import { Engine, unlessAborted } from './engine.ts';
+import { LedCopy } from './led-copy.ts';
+import { roleOf, rowOf, STAND_BY, type Role } from './roles.ts';
+
+/** How often the engine is asked, ms: whether it lives, for a copy that catches up or a peer that is awaited, and for its size. */
+const EVERY_MS = { check: 1_000, peer: 100, size: 30_000 };
+/** The pause between two questions for progress that have brought no news, ms. */
+const NO_NEWS_MS = { firstMs: 1, maxMs: 25 };
+/** The pause before a failed copy is opened again, ms. It starts anew for a copy that has worked for the longest pause. */
+const REOPEN_MS = { firstMs: 250, maxMs: 30_000 };
+
+/** What the copies of one broker share. */
+export interface CopyHost<C extends Copy> {
+  readonly self: string;
+  /** A clock that stands still while this process is paused. */
+  readonly clock: Clock;
+  readonly log: BrokerLog;
+  readonly answerMs: number;
+  readonly client: BrokerClient;
+  readonly directory: CopyDirectory;
+  readonly uncompared: UncomparedCopies;
+  readonly questions: DiscardQuestions;
+  readonly open: (copy: NewCopy) => C | Promise<C>;
+  /** Called when a copy has begun or ceased to lead, or its leadership has a new row. */
+  readonly onLeadership: (shard: string, leadership: Leadership | null) => void;
+  /** Called when a leadership may have something to report. */
+  readonly onChange: (shard: string) => void;
+  /** Called when a copy has been opened, or has failed to. */
+  readonly onOpened: (shard: string) => void;
+}
+
+/**
+ * Makes one copy in the engine match its assignment. A single loop makes all calls of the engine. Each step reads the role anew,
+ * and returns how long the next may wait.
+ */
+export class ManagedCopy<C extends Copy> {
+  readonly entry: Entry;
+  readonly condition = new CopyCondition();
+  /** Resolves once the engine is closed for good, because the copy is dropped or the broker stops. */
+  readonly ended: Promise<void>;
+  sizeBytes: number | undefined;
+  readonly #host: CopyHost<C>;
+  readonly #pause: ResettableTimer;
+  readonly #reopening = new Backoff(REOPEN_MS);
+  readonly #noNews = new Backoff(NO_NEWS_MS);
+  #engine: Engine<C> | null = null;
+  /** The name with which the engine was opened. */
+  #name = '';
+  /** The key of the role that the engine has, or `null` while it changes. */
+  #has: string | null = null;
+  #leadership: LedCopy | BehindLeader | null = null;
+  /** The leadership of the last epoch, while the engine has led ever since. */
+  #ledBefore: LedCopy | null = null;
+  /** The wait of the present step, which is aborted once `isWanted` no longer holds. */
+  #wait: { readonly controller: AbortController; readonly isWanted: () => boolean } | null = null;
+  /** For an uncompared follower, the position that its leader had. It is compared once it has reached that. */
+  #comparedAt: Position | null = null;
+  readonly #atMs = { opened: 0, reopen: -Infinity, check: 0, size: -Infinity };
+  #isStopping = false;
+  #isWoken = false;
+  #endPause = (): void => {};
+
+  constructor(host: CopyHost<C>, entry: Entry) {
+    this.#host = host;
+    this.entry = entry;
+    this.#pause = new ResettableTimer(host.clock);
+    this.ended = Promise.resolve().then(() => this.#loop());
+  }
+
+  get copy(): C | null {
+    return this.#engine?.copy ?? null;
+  }
+
+  /** The leadership, if the copy may serve or drain at this moment. */
+  get led(): LedCopy | null {
+    return this.#leadership instanceof LedCopy && this.#role().kind === 'lead' ? this.#leadership : null;
+  }
+
+  /** Describes the copy to the cluster before it is given up. The position of a closed engine may be too low, which counts as a cut. */
+  get asDiscard(): DiscardMessage {
+    const { shard, resourceRevision, position } = this.entry;
+    return {
+      shard,
+      resourceRevision,
+      ...asLogPosition(position),
+      ...(this.#engine === null && { cut: true }),
+    };
+  }
+
+  /** Acts on a change of the view or the lease. A leadership that is over ends at once, whatever the engine is doing. */
+  wake(): void {
+    const role = this.#role();
+    const leadership = this.#leadership;
+    if (leadership instanceof LedCopy && role.kind === 'lead' && leadership.continuesWith(role.row)) {
+      if (leadership.row !== role.row) {
+        leadership.update(role.row);
+        this.#host.onLeadership(this.entry.shard, leadership);
+      }
+    } else if (role.kind !== 'lead' || role.row.generation !== leadership?.row.generation)
+      this.#endLeadership();
+    if (this.#wait?.isWanted() === false) this.#wait.controller.abort();
+    this.#stepSoon();
+  }
+
+  /** Closes the engine for good, and leaves its files. */
+  stop(): Promise<void> {
+    this.#isStopping = true;
+    this.wake();
+    return this.ended;
+  }
+
+  #stepSoon(): void {
+    this.#isWoken = true;
+    this.#endPause();
+  }
+
+  #role(): Role {
+    const { client, self } = this.#host;
+    if (this.#isStopping) return STAND_BY;
+    const role = roleOf(client, self, this.entry);
+    return role.kind === 'lead' && !this.condition.mayLead(role.row) ? STAND_BY : role;
+  }
+
+  async #loop(): Promise<void> {
+    while (!this.#isStopping) {
+      this.#isWoken = false;
+      const waitMs = await this.#step().catch((error: unknown) => this.#fail(error));
+      this.#wait = null;
+      if (this.#isWoken) continue;
+      await new Promise<void>((resolve) => this.#pause.set((this.#endPause = resolve), waitMs));
+      this.#pause.clear();
+    }
+    await this.#close();
+  }
+
+  async #step(): Promise<number> {
+    const { clock, directory } = this.#host;
+    const role = this.#role();
+    const engine = this.#engine;
+    if (role.kind === 'drop' && !(engine === null && this.condition.isLoading && this.entry.position.end > 0))
+      return this.#drop(role);
+    if (this.#lacksWrites()) return this.#refuse();
+    if (engine === null) return this.#open();
+    // A store that has taken a new id must appear under that name.
+    if (this.#name !== directory.identity.storeId) return this.#close().then(() => 0);
+    if (clock.now() >= this.#atMs.check) await this.#check(engine);
+    if (role.kind === 'lead') return this.#lead(engine, role);
+    if (role.kind === 'follow') return this.#follow(engine, role);
+    await this.#standBy(engine);
+    this.condition.works();
+    return EVERY_MS.check;
+  }
+
+  /** Returns a signal for a long wait, which aborts when `wake` finds that the wait is no longer wanted. */
+  #signalWhile(isWanted: () => boolean): AbortSignal {
+    const controller = new AbortController();
+    this.#wait = { controller, isWanted: () => !this.#isStopping && isWanted() };
+    if (!this.#wait.isWanted()) controller.abort();
+    return controller.signal;
+  }
+
+  /** Whether the cluster counts on writes that this copy has lost. An operator who adopts the copy accepts that. */
+  #lacksWrites(): boolean {
+    const { client, self } = this.#host;
+    const row = rowOf(client, this.entry);
+    return this.entry.isEmptied && row?.inSync.includes(self) === true && !this.#isAdopted(row);
+  }
+
+  #isAdopted(row: WatchedAssignment | undefined): boolean {
+    return row?.adopted === true && row.leader === this.#host.self;
+  }
+
+  /** The engine stays closed, so that no peer takes its position for proof. */
+  async #refuse(): Promise<number> {
+    await this.#close();
+    this.#noteFailure(new Error('this copy has lost its files'));
+    return EVERY_MS.check;
+  }
+
+  async #open(): Promise<number> {
+    const { clock, directory, answerMs, open, onOpened } = this.#host;
+    const { shard, slot } = this.entry;
+    if (clock.now() < this.#atMs.reopen) return this.#atMs.reopen - clock.now();
+    const path = await directory.prepare(this.entry);
+    const signal = this.#signalWhile(() => this.entry.position.end > 0 || this.#role().kind !== 'drop');
+    if (signal.aborted) return 0;
+    const name = (this.#name = directory.identity.storeId);
+    const onProgress = this.condition.begin('loading');
+    try {
+      this.#engine = new Engine(
+        await open({ shard, directory: path, slot, name, signal, onProgress }),
+        clock,
+        answerMs,
+      );
+    } catch (error) {
+      if (signal.aborted) return 0;
+      throw error;
+    }
+    this.#engine.check();
+    this.#has = STAND_BY.key;
+    const position = await this.#engine.position();
+    this.entry.isEmptied ||= position.end === 0 && this.entry.position.end > 0;
+    this.entry.position = position;
+    await directory.save();
+    this.#atMs.opened = clock.now();
+    this.condition.end();
+    onOpened(shard);
+    return 0;
+  }
+
+  /** Asks for the position, which shows that the engine lives. */
+  async #check(engine: Engine<C>): Promise<void> {
+    const { clock, uncompared } = this.#host;
+    const position = await engine.position();
+    if (
+      position.end === 0 &&
+      this.entry.position.end > 0 &&
+      this.#has !== null &&
+      !this.#has.startsWith('follows')
+    )
+      throw new Error('the copy has become empty');
+    this.entry.position = position;
+    this.#atMs.check = clock.now() + EVERY_MS.check;
+    if (this.#comparedAt !== null && !isAhead(asLogPosition(this.#comparedAt), asLogPosition(position)))
+      uncompared.compared(this.entry.shard);
+    if (this.#leadership === null || clock.now() < this.#atMs.size) return;
+    this.sizeBytes = await engine.sizeBytes();
+    this.#atMs.size = clock.now() + EVERY_MS.size;
+  }
+
+  async #standBy(engine: Engine<C>): Promise<void> {
+    if (this.#has === STAND_BY.key) return;
+    this.#leaveRole();
+    await engine.standBy();
+    this.#took(STAND_BY);
+    this.entry.position = await engine.position();
+  }
+
+  #leaveRole(): void {
+    this.#endLeadership();
+    this.#has = this.#ledBefore = this.#comparedAt = null;
+  }
+
+  #took({ key }: Role): void {
+    if (key !== this.#has) this.#host.log.info({ shard: this.entry.shard }, `the copy ${key}`);
+    this.#has = key;
+  }
+
+  async #lead(engine: Engine<C>, role: Role & { kind: 'lead' }): Promise<number> {
+    const led = this.#leadership;
+    if (led === null) return this.#takeOver(engine, role);
+    if (led instanceof BehindLeader) return EVERY_MS.check;
+    if (await led.measure((awaited) => engine.progress(awaited))) this.#noNews.reset();
+    if (led.isAwaited) return this.#noNews.next() - NO_NEWS_MS.firstMs;
+    return led.needsOffsetReports ? EVERY_MS.peer : EVERY_MS.check;
+  }
+
+  async #takeOver(engine: Engine<C>, role: Role & { kind: 'lead' }): Promise<number> {
+    const { self, clock, client, directory, uncompared, onChange } = this.#host;
+    const { shard } = this.entry;
+    const isCurrent = (): boolean =>
+      this.#role().kind === 'lead' && rowOf(client, this.entry)?.epoch === role.row.epoch;
+    if (this.#has !== role.key) {
+      await this.#standBy(engine);
+      if (this.#isAdopted(role.row) && this.entry.position.end === 0 && directory.hasAside(this.entry))
+        return this.#takeBack();
+      const { position } = this.entry;
+      const verdict = await compare(engine, {
+        row: role.row,
+        view: client.view,
+        position,
+        isUncompared: uncompared.has(shard),
+      });
+      if (!isCurrent()) return 0;
+      if (verdict === 'isBehind') this.#beginLeadership(new BehindLeader(rowOf(client, this.entry)!));
+      if (verdict !== 'mayLead') return EVERY_MS.peer;
+    }
+    this.entry.isEmptied = false;
+    await Promise.all([directory.save(), directory.seen.flush()]);
+    if (!isCurrent()) return 0;
+    await engine.lead(role.row.epoch);
+    this.#took(role);
+    const { end } = await engine.progress(0);
+    if (!isCurrent()) return 0;
+    this.#beginLeadership(
+      new LedCopy({
+        self,
+        clock,
+        end,
+        row: rowOf(client, this.entry)!,
+        view: client.view,
+        before: this.#ledBefore,
+        hasLease: () => client.hasLease(),
+        onWork: () => this.#stepSoon(),
+        onChange: () => onChange(shard),
+      }),
+    );
+    return 0;
+  }
+
+  async #takeBack(): Promise<number> {
+    await this.#close();
+    await this.#host.directory.takeBack(this.entry);
+    return 0;
+  }
+
+  #beginLeadership(leadership: LedCopy | BehindLeader): void {
+    this.#leadership = leadership;
+    this.#host.onLeadership(this.entry.shard, leadership);
+  }
+
+  #endLeadership(): void {
+    const leadership = this.#leadership;
+    if (leadership === null) return;
+    this.#leadership = null;
+    this.#ledBefore = leadership instanceof LedCopy ? leadership : null;
+    this.#ledBefore?.close();
+    this.#host.onLeadership(this.entry.shard, null);
+  }
+
+  async #follow(engine: Engine<C>, role: Role & { kind: 'follow' }): Promise<number> {
+    const { self, directory, uncompared } = this.#host;
+    const { row, leader } = role;
+    const signal = this.#signalWhile(() => this.#role().key === role.key);
+    if (this.#has !== role.key) {
+      await this.#standBy(engine);
+      if (this.entry.position.end > 0 && !row.inSync.includes(self)) {
+        // The engine may throw the copy away for the leader's, so whatever the leader may lack is set aside first.
+        const keep = await unlessAborted(this.#host.questions.mustKeep(this.asDiscard), signal);
+        const leaders = keep === false ? await engine.position(leader).catch(() => null) : null;
+        if (signal.aborted || (keep !== true && leaders === null)) return EVERY_MS.peer;
+        if (leaders === null || isAhead(asLogPosition(this.entry.position), asLogPosition(leaders)))
+          return this.#setAside(keep === true);
+      }
+      await directory.seen.flush();
+      if (signal.aborted) return 0;
+      this.#leaveRole();
+      const follows = await engine.follow(leader, { signal, onProgress: this.condition.begin('copying') });
+      this.condition.end();
+      if (!follows) return 0;
+      this.#took(role);
+      this.condition.works();
+      this.entry.isEmptied = false;
+      this.entry.position = await engine.position();
+      await directory.save();
+    }
+    if (uncompared.has(row.shard)) this.#comparedAt ??= await engine.position(leader).catch(() => null);
+    return EVERY_MS.check;
+  }
+
+  async #drop(role: Role): Promise<number> {
+    const { directory, questions } = this.#host;
+    const signal = this.#signalWhile(() => this.#role().key === role.key);
+    if (this.#engine !== null) await this.#standBy(this.#engine);
+    const keep =
+      this.entry.position.end > 0 && (await unlessAborted(questions.mustKeep(this.asDiscard), signal));
+    if (signal.aborted) return 0;
+    await this.#setAside(keep === true);
+    directory.entries.delete(this.entry.shard);
+    this.#isStopping = true;
+    return 0;
+  }
+
+  async #setAside(keep: boolean): Promise<number> {
+    await this.#close();
+    await setAside(this.#host, this.entry, keep);
+    return 0;
+  }
+
+  async #fail(error: unknown): Promise<number> {
+    const { clock, uncompared } = this.#host;
+    if (this.#engine !== null && clock.now() - this.#atMs.opened >= REOPEN_MS.maxMs) this.#reopening.reset();
+    this.#noteFailure(error);
+    uncompared.add(this.entry.shard);
+    await this.#close();
+    this.#atMs.reopen = clock.now() + this.#reopening.next();
+    // A failing disk fails every step at once, so even a wake-up has to wait.
+    await new Promise<void>((resolve) => clock.setTimeout(resolve, EVERY_MS.peer));
+    return 0;
+  }
+
+  #noteFailure(error: unknown): void {
+    const { client, log, onOpened } = this.#host;
+    const { shard } = this.entry;
+    this.#endLeadership();
+    if (!this.condition.fail(error, rowOf(client, this.entry))) return;
+    log.warn({ shard }, `the copy has failed: ${errorLineOf(error)}`);
+    client.beatNow();
+    onOpened(shard);
+  }
+
+  async #close(): Promise<void> {
+    const engine = this.#engine;
+    this.#leaveRole();
+    this.#engine = null;
+    this.condition.begin('loading');
+    try {
+      await engine?.copy.close();
+    } catch (error) {
+      this.#host.log.warn({ shard: this.entry.shard }, `close has failed: ${errorLineOf(error)}`);
+    }
+  }
+}
+
+/** Moves the files of a closed copy away, and logs where they are. */
+export async function setAside(
+  { directory, log }: Pick<CopyHost<Copy>, 'directory' | 'log'>,
+  entry: Entry,
+  keep: boolean,
+): Promise<void> {
+  const fields = { shard: entry.shard, path: await directory.setAside(entry, keep) };
+  if (keep)
+    log.warn(
+      fields,
+      'the shard went on without writes of this copy: it is set aside until an operator deletes it',
+    );
+  else log.info(fields, 'the copy is set aside for a day');
+}

@@ -1,0 +1,65 @@
+import type { Random } from '../../platform/random.ts';
+import { CONNECTION_RULES, type ConnectionOptions } from '../connecting/connection-options.ts';
+import {
+  DURATION,
+  FLAG,
+  FUNCTION,
+  OBJECT,
+  required,
+  TEXT,
+  wholeNumber,
+  withMethods,
+  type Rules,
+} from '../connecting/option-checks.ts';
+import type { BrokerLog } from '../replica/log.ts';
+import type { Copy, NewCopy } from './copy.ts';
+
+/** The options of `manageCopies`. */
+export interface CopiesOptions<C extends Copy> extends ConnectionOptions {
+  /** Names this broker in the cluster. No two running processes may share it. */
+  readonly id: string;
+  /** The id of the cluster to join. The broker refuses any other cluster. The cluster of `npm start` has the id `dev`. */
+  readonly clusterId: string;
+  /** The directory for the broker's identity and for all its copies. It is created if need be. */
+  readonly directory: string;
+  /** Starts the engine for one copy, and returns once it has loaded its data and stands by. It has no time limit. */
+  readonly open: (copy: NewCopy) => C | Promise<C>;
+  /** Where clients reach your own API, by name, such as `{ data: 'http://10.0.0.7:8080' }`. Routers see these. */
+  readonly addresses?: Readonly<Record<string, string>> | undefined;
+  /** The broker's rack or zone. */
+  readonly zone?: string | undefined;
+  /** The broker's share of the shards, relative to the other brokers: 1 to 1,000; 1 by default. */
+  readonly weight?: number | undefined;
+  /** The most copies that may be placed on the broker. */
+  readonly maxShards?: number | undefined;
+  /** The labels by which the constraints of resources select this broker. */
+  readonly labels?: Readonly<Record<string, string>> | undefined;
+  /** How long `position` and `progress` may take, ms; 5,000 by default. `standBy` and `lead` get six times as long. */
+  readonly answerMs?: number | undefined;
+  /** With `true`, the shards of a crashed broker need not wait for its lease. Set it only if all reads and writes pass through `run`. */
+  readonly reportDeath?: boolean | undefined;
+  /** How long joining may take, ms; 10,000 by default. */
+  readonly timeoutMs?: number | undefined;
+  /** A logger such as pino's. By default, warnings are written to standard error. */
+  readonly log?: BrokerLog | undefined;
+  /** Replaces the system's randomness. */
+  readonly random?: Random | undefined;
+}
+
+export const COPIES_RULES: Rules<CopiesOptions<Copy>> = {
+  id: required(TEXT),
+  clusterId: required(TEXT),
+  directory: required(TEXT),
+  open: required(FUNCTION),
+  addresses: OBJECT,
+  zone: TEXT,
+  weight: wholeNumber(1, 1_000),
+  maxShards: wholeNumber(0),
+  labels: OBJECT,
+  answerMs: wholeNumber(100, 600_000),
+  reportDeath: FLAG,
+  timeoutMs: DURATION,
+  log: withMethods('info', 'warn'),
+  random: OBJECT,
+  ...CONNECTION_RULES,
+};

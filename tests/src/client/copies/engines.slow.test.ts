@@ -1,0 +1,247 @@
+import { describe, expect, it } from 'vitest';
+import { SimRandom } from '../../../../sim/world/random.ts';
+import { scaled } from '../../../support/scale.ts';
+import { EngineWorld } from '../../../support/worlds/engine-world.ts';
+
+const THREE = ['h1', 'h2', 'h3'];
+const FOUR = [...THREE, 'h4'];
+const longestPause = ({ pauses }: EngineWorld) =>
+  Math.max(...Array.from(pauses.values(), (each) => each.longestMs));
+const followerIn = ({ row }: EngineWorld) => row.replicas.find((id) => id !== row.leader)!;
+const asideOn = (world: EngineWorld, host: string) =>
+  world
+    .filesOf(host)
+    .below('data/aside')
+    .filter((path) => path.endsWith('/log'));
+
+async function expectWritesToGoOn(world: EngineWorld) {
+  const before = world.acknowledged.get(world.row.shard)!.length;
+  await world.until('further writes', () => world.acknowledged.get(world.row.shard)!.length > before + 20);
+}
+
+describe('under traffic', () => {
+  it('a join, a drain and a restart pause no shard for a second', async () => {
+    const world = await EngineWorld.open(THREE, { shards: 4 });
+    await world.startHost('h4');
+    await world.until('copies on h4', () => world.state.copies.get('h4') === 3);
+    await world.untilWhole();
+    await world.outcome(world.agents.get('h1')!.copies!.leave());
+    await world.untilWhole();
+    await world.outcome(world.agents.get('h2')!.copies!.close());
+    await world.startHost('h2');
+    expect(await world.findDamage()).toEqual([]);
+    expect(longestPause(world)).toBeLessThan(1_000);
+    expect([world.warnings, asideOn(world, 'h1').length]).toEqual([[], 3]);
+  });
+
+  it('a snapshot that takes longer than moveStallMs is not abandoned', async () => {
+    const world = await EngineWorld.open(FOUR, { shards: 1 });
+    await world.call('placement.setPolicy', { policy: { moveStallMs: 4_000 } });
+    world.snapshotMs = 20_000;
+    const leaving = followerIn(world);
+    await world.call('broker.drain', { id: leaving });
+    await world.until('the drain', () => !world.row.replicas.includes(leaving), 30_000);
+    expect([world.row.failures, await world.findDamage()]).toEqual([undefined, []]);
+  });
+
+  it.each(['dies', 'hangs', 'loses its files'])('the leadership leaves a server that %s', async (fault) => {
+    const world = await EngineWorld.open(THREE);
+    const { leader } = world.row;
+    if (fault === 'dies') world.serverOf(leader)!.process.kill();
+    else if (fault === 'hangs') world.serverOf(leader)!.isHung = true;
+    else world.loseFilesOfCopy(leader);
+    await world.until('another leader', () => world.row.leader !== leader, fault === 'hangs' ? 7_000 : 1_000);
+    await expectWritesToGoOn(world);
+    expect(await world.findDamage()).toEqual([]);
+    expect(world.pauses.get(world.rows[1]!.shard)!.longestMs).toBeLessThan(1_000);
+  });
+
+  it('a follower whose server dies holds writes up for under a second', async () => {
+    const world = await EngineWorld.open(THREE, { shards: 1 });
+    world.serverOf(followerIn(world))!.process.kill();
+    await world.advance(5_000);
+    expect(await world.findDamage()).toEqual([]);
+    expect(longestPause(world)).toBeLessThan(1_000);
+  });
+
+  it('a server that does not start is replaced, and health has its error', async () => {
+    const world = await EngineWorld.open(FOUR, { shards: 1 });
+    const broken = followerIn(world);
+    world.failsToOpen = (host) => (host === broken ? 'bad file format' : null);
+    world.serverOf(broken)!.process.kill();
+    await world.advance(10_000);
+    expect(JSON.stringify(await world.call('cluster.health', {}))).toContain('bad file format');
+    await world.until('a replacement', () => !world.row.replicas.includes(broken), 70_000);
+    expect([await world.findDamage(), asideOn(world, broken).length]).toEqual([[], 1]);
+  });
+
+  it('a frozen agent acknowledges nothing that its successor lacks', async () => {
+    const world = await EngineWorld.open(THREE);
+    const { leader } = world.row;
+    const { process, copies } = world.agents.get(leader)!;
+    process.stall();
+    await world.until('another leader', () => world.row.leader !== leader);
+    await expectWritesToGoOn(world);
+    expect(world.serverOf(leader)!.isLeading).toBe(true);
+    process.resume(false);
+    expect(copies!.shards()).toEqual([]);
+    expect(await world.findDamage()).toEqual([]);
+  });
+
+  it('a leader stands by without a lease, and leads again with a new one', async () => {
+    const world = await EngineWorld.open(THREE);
+    const server = world.serverOf(world.row.leader)!;
+    for (const { process } of world.nodes) process.stall();
+    await world.advance(4_500);
+    expect(server.isLeading).toBe(false);
+    for (const { process } of world.nodes) process.resume(true);
+    expect(await world.findDamage()).toEqual([]);
+  });
+});
+
+describe('after all hosts have died', () => {
+  it('a slow load is nobody’s fault', async () => {
+    const world = await EngineWorld.open(THREE);
+    for (const host of THREE) world.killHost(host);
+    world.loadMs = 50_000;
+    for (const host of THREE) await world.startHost(host);
+    expect(await world.findDamage()).toEqual([]);
+    expect(world.rows.flatMap(({ failures = [] }) => failures)).toEqual([]);
+  });
+
+  it.each(['leader', 'follower'])(
+    'a %s that returns first on a snapshot of its disk erases nothing',
+    async (role) => {
+      const world = await EngineWorld.open(THREE, { shards: 1 });
+      const first = role === 'leader' ? world.row.leader : followerIn(world);
+      const putBack = world.snapshotOf(first);
+      await world.advance(3_000);
+      for (const host of THREE) world.killHost(host);
+      putBack();
+      await world.advance(10_000);
+      await world.startHost(first);
+      await world.advance(20_000);
+      expect(world.agents.get(first)!.copies!.shards()).toEqual([]);
+      for (const host of THREE) if (host !== first) await world.startHost(host);
+      expect(await world.findDamage()).toEqual([]);
+    },
+  );
+
+  it('a host with an empty disk copies all again', async () => {
+    const world = await EngineWorld.open(THREE);
+    const { leader } = world.row;
+    for (const host of THREE) world.killHost(host);
+    world.filesOf(leader).clear();
+    await world.startHost(leader);
+    await world.advance(10_000);
+    for (const host of THREE) if (host !== leader) await world.startHost(host);
+    expect(await world.findDamage()).toEqual([]);
+  });
+});
+
+describe('the last copy in sync', () => {
+  /** Returns a shard with two copies, of which only the leader has the latest writes. */
+  async function withOneInSync() {
+    const world = await EngineWorld.open(['h1', 'h2'], { shards: 1, replicationFactor: 2 });
+    const [{ leader }, other] = [world.row, followerIn(world)];
+    await world.outcome(world.agents.get(other)!.copies!.close());
+    await expectWritesToGoOn(world);
+    return { world, leader, other };
+  }
+
+  it('serves again once its server has restarted', async () => {
+    const { world, leader, other } = await withOneInSync();
+    world.serverOf(leader)!.process.kill();
+    await expectWritesToGoOn(world);
+    await world.startHost(other);
+    expect(await world.findDamage()).toEqual([]);
+  });
+
+  it('serves nothing without its files, until an operator adopts another', async () => {
+    const { world, leader, other } = await withOneInSync();
+    world.loseFilesOfCopy(leader);
+    await world.startHost(other);
+    await world.advance(90_000);
+    const { length } = world.serverOf(other)!.log;
+    expect([length > 0, world.agents.get(leader)!.copies!.shards()]).toEqual([true, []]);
+    expect(JSON.stringify(await world.call('cluster.health', {}))).toContain('lost its files');
+    await world.call('shard.adopt', { shard: 'kv/0', from: other });
+    await world.untilWhole();
+    expect(world.serverOf(leader)!.log.length).toBeGreaterThanOrEqual(length);
+  });
+
+  it('is kept for an operator if it returns after an adoption', async () => {
+    const { world, leader, other } = await withOneInSync();
+    world.killHost(leader);
+    await world.startHost(other);
+    await world.advance(15_000);
+    await world.call('shard.adopt', { shard: 'kv/0', from: other });
+    await world.startHost(leader);
+    await world.untilWhole();
+    await world.advance(2_000);
+    expect(asideOn(world, leader)).toEqual([expect.stringContaining('.kept/')]);
+    expect(world.state.brokers.get(leader)!.kept).toMatchObject({ copies: 1, shards: ['stream:kv/0'] });
+  });
+});
+
+it('a resource that is deleted and created again begins empty, beside another on the same hosts', async () => {
+  const world = await EngineWorld.open(THREE, { shards: 1 });
+  world.isWriting = false;
+  await world.call('resource.create', { name: 'other', shards: 1 });
+  await world.call('resource.delete', { name: 'kv' });
+  await world.until('the deletion', () => world.rows.every(({ shard }) => !shard.includes('kv')));
+  await world.call('resource.create', { name: 'kv', shards: 1 });
+  await world.until('both shards', () => world.rows.length === 2);
+  await world.untilWhole();
+  expect(THREE.map((host) => world.serverOf(host, 'stream:kv/0')!.log)).toEqual([[], [], []]);
+  expect(new Set(world.rows.flatMap((row) => row.copyAddresses!.map(({ address }) => address))).size).toBe(6);
+});
+
+it.each(Array.from({ length: scaled(6) }, (_, n) => n + 1))(
+  'no acknowledged write is lost, seed %i',
+  async (seed) => {
+    const random = new SimRandom(seed);
+    const world = await EngineWorld.open(FOUR, { shards: 3 }, seed);
+    const restart = async (host: string) => {
+      await world.advance(random.pick([0, 2_000, 10_000]));
+      await world.startHost(host);
+    };
+    const faults: ((host: string, shard: string) => unknown)[] = [
+      (host, shard) => world.serverOf(host, shard)?.process.kill(),
+      (host, shard) => Object.assign(world.serverOf(host, shard) ?? {}, { isHung: true }),
+      (host) => (world.killHost(host), restart(host)),
+      (host) => world.outcome(world.agents.get(host)!.copies!.close()).then(() => restart(host)),
+      async (host) => {
+        world.agents.get(host)!.process.stall();
+        await world.advance(random.pick([1_500, 5_000, 12_000]));
+        world.agents.get(host)!.process.resume(random.chance(0.5));
+      },
+      async (id) => {
+        await world.call('broker.drain', { id });
+        await world.advance(random.below(3_000));
+        await world.call('broker.undrain', { id });
+      },
+      async () => {
+        for (const host of FOUR) world.killHost(host);
+        for (const host of FOUR) await restart(host);
+      },
+      // A disk is lost only while the others have all writes.
+      (host, shard) =>
+        world
+          .untilWhole()
+          .then(() => world.loseFilesOfCopy(host, shard))
+          .then(() => world.advance(3_000)),
+      (host) =>
+        world.untilWhole().then(() => (world.killHost(host), world.filesOf(host).clear(), restart(host))),
+    ];
+    for (let round = 0; round < 8; round++) {
+      world.loadMs = random.pick([50, 50, 3_000, 15_000]);
+      world.snapshotMs = random.pick([100, 3_000]);
+      await random.pick(faults)(random.pick(FOUR), `stream:kv/${random.below(3)}`);
+      await world.advance(random.pick([0, 300, 4_000]));
+    }
+    await world.untilWhole(300_000);
+    expect(await world.findDamage()).toEqual([]);
+    expect(world.acknowledged.get('stream:kv/0')!.length).toBeGreaterThan(30);
+  },
+);
