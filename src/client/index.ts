@@ -9,13 +9,26 @@ export { createWebSocketNet } from '../platform/net/websocket-net.ts';
 export type { Net } from '../platform/net/net.ts';
 export { createSystemRandom, type Random } from '../platform/random.ts';
 export type { BrokerView, ViewUpdate } from './session/broker-view.ts';
-export type { DiskHealth, Lifecycle } from '../../placement/model/index.ts';
+export type { CopyStatus } from './session/copy-states.ts';
+export type { UnservedShard } from './session/unserved-report.ts';
+export type {
+  CopyAddress,
+  CopyState,
+  DiskHealth,
+  FailedCopy,
+  Lifecycle,
+  Move,
+} from '../../placement/model/index.ts';
 export type {
   BrokerAnswers,
+  CopyAddressMessage,
   CopyReportMessage,
+  DiscardMessage,
   HistoryPosition,
   Inventory,
   InventoryResource,
+  KeptMessage,
+  LinksMessage,
   LoadReportMessage,
   CertificateMessage,
   RequestCountsMessage,
@@ -62,7 +75,8 @@ export type { Attempt, SendOptions } from './router/send.ts';
 export { startBroker, type Broker } from './kit/start-broker.ts';
 export type { BrokerOptions } from './kit/options.ts';
 export type { Appended, AppendOptions, ReadResult } from './kit/data-api.ts';
-export type { BrokerLog, LocalCopy } from './kit/broker-options.ts';
+export type { LocalCopy } from './kit/broker-options.ts';
+export type { BrokerLog } from './replica/log.ts';
 export type {
   Awaitable,
   BrokerStorage,
@@ -77,3 +91,6 @@ export type {
   StoredRecord,
 } from './kit/storage/storage.ts';
 export { storageChecks, type StorageCheck, type StorageCheckOptions } from './kit/storage/checks.ts';
+export { manageCopies, type ManagedCopies } from './copies/manage-copies.ts';
+export type { CopiesOptions } from './copies/options.ts';
+export type { Copy, Following, NewCopy, Peer, Position, Progress } from './copies/copy.ts';
