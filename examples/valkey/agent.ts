@@ -3,7 +3,7 @@
 import { spawn } from 'node:child_process';
 import { createHmac } from 'node:crypto';
 import { once } from 'node:events';
-import { createServer, type Server } from 'node:http';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { createInterface } from 'node:readline';
 import { json } from 'node:stream/consumers';
@@ -18,7 +18,7 @@ if (VALKEY_SECRET === '') throw new Error('set VALKEY_SECRET to the same random 
 const POSITION = 'evenkeel:position';
 const READS = /^(get|exists|hget|hgetall|lrange|llen|smembers)$/i;
 const WRITES = /^(set|del|incr|incrby|hset|hdel|rpush|lpop|sadd|srem)$/i;
-/** After a snapshot, a server has its data only in memory until it has rewritten its append-only file. */
+/** After a snapshot, a server may have its data only in memory until it has rewritten its append-only file. */
 const ON_DISK = /aof_enabled:1\s+aof_rewrite_in_progress:0\s+aof_rewrite_scheduled:0.*bgrewrite_status:ok/s;
 const FOLLOWER = /ip=(\w{32})\.([^,]+),port=(\d+),state=online,offset=(\d+)/g;
 
@@ -87,8 +87,6 @@ async function open({ shard, directory, slot, name, signal, onProgress }: NewCop
       await Promise.all([db.replicaof('NO', 'ONE'), db.hset(POSITION, 'epoch', epoch)]);
     },
     async follow(leader, { signal, onProgress }) {
-      // A replica that is turned away tries again only after a second, and writes would wait for that.
-      while (field(await infoOf(leader.address), 'role') !== 'master') await sleep(20, null, { signal });
       await db.call('REPLICAOF', leader.address.split(':'));
       for (let info; !isSynced((info = await db.info())); await sleep(20, null, { signal }))
         onProgress(Number(field(info, 'total_net_repl_input_bytes')));
@@ -102,7 +100,8 @@ async function open({ shard, directory, slot, name, signal, onProgress }: NewCop
       const followers: Record<string, number> = {};
       for (const [, name = '', host, port, offset] of info.matchAll(FOLLOWER)) {
         const key = `${name} ${history} ${field(info, 'sync_full')}`;
-        if (!stored.has(key)) void checkStored(key, `${host}:${port}`, history);
+        // A follower that hangs must not hold up the answer.
+        if (!stored.has(key)) await Promise.race([checkStored(key, `${host}:${port}`, history), sleep(50)]);
         if (stored.get(key)) followers[name] = Number(offset);
       }
       return { end, followers };
@@ -124,7 +123,7 @@ const isAllowed = (command: unknown): command is string[] =>
   [READS, WRITES].some((verbs) => verbs.test(command[0]));
 
 // The gate takes `POST /stream:kv/3` with a body such as ["INCR", "visits"].
-const gate = createServer(async (request, response) => {
+async function pass(request: IncomingMessage, response: ServerResponse) {
   const answer = (status: number, body: object) => void response.writeHead(status).end(JSON.stringify(body));
   const { 'content-type': type, 'content-length': bytes } = request.headers;
   const command = type === 'application/json' && Number(bytes) < 1e6 && (await json(request).catch(() => {}));
@@ -133,12 +132,14 @@ const gate = createServer(async (request, response) => {
     answer(200, await host.run(request.url?.slice(1) ?? '', (copy) => copy.execute(command)));
   } catch (error) {
     // After status 421 the router sends the command again, so that status must mean that nothing was done.
-    answer(error instanceof EvenkeelError && error.code === 'unavailable' ? 421 : 503, { error: `${error}` });
+    const isElsewhere = error instanceof EvenkeelError && error.code === 'unavailable';
+    answer(isElsewhere ? 421 : 503, { error: String(error) });
   }
-});
+}
+const gate = createServer((request, response) => void pass(request, response));
 const addresses = { data: `http://${GATE_HOST}:${await listen(gate, GATE_HOST)}` };
 const directory = EVENKEEL_DATA_DIR ?? id;
-const host = await manageCopies({ id, clusterId, directory, addresses, open, log: console.error });
+const host = await manageCopies({ id, clusterId, directory, addresses, open });
 
 if (process.env['EVENKEEL_CHECK'])
   createInterface(process.stdin).on('line', () => {
