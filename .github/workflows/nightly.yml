@@ -28,7 +28,7 @@ jobs:
           node-version: 24
           cache: npm
       # The nightly suite fails without these programs. The runner's image has the others, such as Chrome and jq.
-      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends tmux zsh fish nginx prometheus python3-websockets postgresql pgbouncer
+      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends tmux zsh fish nginx prometheus python3-websockets postgresql pgbouncer redis-server
       - run: npm ci
       - run: npm run test:nightly -- ${{ matrix.part }}
       - uses: actions/upload-artifact@v7

@@ -26,7 +26,7 @@ jobs:
       - uses: actions/setup-node@v6
         with:
           node-version: 24
-      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends tmux zsh fish prometheus python3-websockets postgresql pgbouncer
+      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends tmux zsh fish prometheus python3-websockets postgresql pgbouncer redis-server
       # From Ubuntu 26.04 on, this package is called qemu-user-binfmt.
       - name: Let Docker build and run the image for linux/arm64
         run: sudo apt-get install -y --no-install-recommends qemu-user-static

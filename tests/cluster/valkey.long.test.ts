@@ -1,0 +1,192 @@
+// Runs the agent of examples/valkey with real nodes and servers. `VALKEY_SERVER` chooses the server.
+import { readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Valkey } from 'iovalkey';
+import { beforeEach, expect, it, onTestFinished } from 'vitest';
+import { freePorts, Process, until } from '../support/processes/cluster.ts';
+import { needs, lacksProgram } from '../support/processes/installed.ts';
+import { EXAMPLE, SERVER, Traffic, ValkeyHosts, WITH_TSX } from '../support/processes/valkey.ts';
+
+beforeEach((context) => {
+  if (SERVER === undefined) lacksProgram(context, 'neither valkey-server nor redis-server is installed');
+  needs(context, 'setpriv');
+});
+
+async function start(ids: readonly string[]): Promise<ValkeyHosts> {
+  const hosts = await ValkeyHosts.start();
+  onTestFinished(() => hosts.stop());
+  await hosts.cli('placement policy settle=1s');
+  await hosts.join(ids);
+  return hosts;
+}
+
+it('loses and doubles no acknowledged write, whatever happens to the hosts', async () => {
+  const hosts = await start(['h1', 'h2', 'h3']);
+  const { cluster } = hosts;
+  await hosts.create('kv', 4);
+  const traffic = new Traffic(hosts, 'kv', 4);
+  onTestFinished(() => traffic.stop());
+  const figures: string[] = [];
+  const leader = async (): Promise<string> => (await hosts.shards())[0]?.leader ?? '';
+
+  async function step(name: string, act: () => Promise<unknown>): Promise<void> {
+    await act();
+    await hosts.settled(name);
+    await traffic.flows();
+    figures.push(`${name}: ${traffic.takeFigures()}`);
+    expect(await traffic.faults(), name).toEqual([]);
+  }
+
+  await step('no fault', () => sleep(3_000));
+  await step('hand-overs', async () => {
+    for (let round = 0; round < 6; round++) {
+      const { shard = '', leader: from, inSync = [] } = (await hosts.shards())[round % 4] ?? {};
+      await hosts.cli(`move start ${shard} --to ${inSync.find((id) => id !== from)} --replace --wait`);
+      await hosts.settled('a hand-over');
+    }
+  });
+  await step('a join', async () => {
+    hosts.startAgent('h4');
+    await until(
+      'a shard on h4',
+      async () => (await hosts.shards()).some((row) => row.leader === 'h4'),
+      120_000,
+    );
+  });
+  await step('a drain', async () => {
+    await hosts.cli('broker drain h1 --wait');
+    await until('the servers of h1 to end', async () => hosts.serversOf('h1').length === 0);
+    expect(await hosts.agent('h1').kill('SIGTERM')).toEqual({ code: 0, signal: null });
+  });
+  await step('kill -9 of a server', async () => {
+    const pid = await hosts.leadingServer('kv', 4);
+    process.kill(pid, 'SIGKILL');
+    await until('the server to end', async () => !isRunning(pid));
+    await traffic.flows();
+  });
+  await step('kill -9 of a host', async () => {
+    const id = await leader();
+    const servers = hosts.serversOf(id);
+    expect(servers).not.toEqual([]);
+    await hosts.agent(id).kill('SIGKILL');
+    await until('its servers to end with it', async () => !servers.some(isRunning));
+    await traffic.flows();
+    hosts.startAgent(id);
+  });
+  await step('a frozen agent', async () => {
+    const id = await leader();
+    hosts.agent(id).child.kill('SIGSTOP');
+    await until('another leader', async () => (await leader()) !== id);
+    await traffic.flows();
+    hosts.agent(id).child.kill('SIGCONT');
+  });
+  await step('an empty disk', async () => {
+    const id = await leader();
+    await hosts.agent(id).kill('SIGKILL');
+    rmSync(join(cluster.directory, id), { recursive: true, maxRetries: 10 });
+    hosts.startAgent(id);
+    await traffic.flows();
+  });
+  await step('a restart of everything', async () => {
+    const ids = ['h2', 'h3', 'h4'];
+    await Promise.all([
+      ...ids.map((id) => hosts.agent(id).kill()),
+      ...[0, 1, 2].map((n) => cluster.killNode(n)),
+    ]);
+    await Promise.all([0, 1, 2].map((node) => cluster.startNode(node)));
+    for (const id of ids) hosts.startAgent(id);
+    await traffic.flows();
+  });
+  console.log([SERVER, ...figures].join('\n'));
+});
+
+it('acknowledges no write while a follower has its snapshot only in memory', async () => {
+  const hosts = await start(['h1', 'h2']);
+  await hosts.create('kv', 1, '--replication-factor 2 --min-in-sync 2');
+  await hosts.call('kv', ['SET', 'key', 'old']);
+  const [{ copyAddress = '' } = {}] = hosts.router.route('kv', 'key')?.followers ?? [];
+  const follower = hosts.connect('kv', copyAddress);
+  const { copyAddress: leaderAddress = '' } = hosts.router.route('kv', 'key') ?? {};
+
+  // The follower's rewrite of its append-only file now takes a quarter of an hour for each key.
+  await follower.config('SET', 'rdb-key-save-delay', 1e9);
+  // Valkey 9.1 would otherwise take the snapshot's file for its append-only file, and rewrite nothing.
+  await follower.config('SET', 'aof-use-rdb-preamble', 'no');
+  try {
+    // As a primary it begins a history of its own, so it needs a snapshot when it follows again.
+    await follower.multi().replicaof('NO', 'ONE').call('REPLICAOF', leaderAddress.split(':')).exec();
+    await until('the rewrite', async () => (await follower.info()).includes('aof_rewrite_in_progress:1'));
+    let outcome = 'waits';
+    hosts.call('kv', ['SET', 'key', 'new']).then(
+      () => (outcome = 'acknowledged'),
+      () => (outcome = 'refused'),
+    );
+    // On a slow machine the follower is out of sync by now, and the write is refused.
+    await until(
+      'the write to be copied',
+      async () => outcome !== 'waits' || (await follower.get('key')) === 'new',
+    );
+    await sleep(2_000);
+    expect(outcome).not.toBe('acknowledged');
+  } finally {
+    // Switching the file off ends the process that rewrites it.
+    await follower.config('SET', 'rdb-key-save-delay', 0, 'appendonly', 'no');
+  }
+  await follower.config('SET', 'appendonly', 'yes');
+  await until('writes again', async () => (await hosts.call('kv', ['SET', 'key', 'newer'])) === 'OK');
+});
+
+it('keeps two streams on the same hosts apart, and refuses what could harm a copy', async () => {
+  const hosts = await start(['h1', 'h2']);
+  for (const name of ['kv', 'other']) {
+    await hosts.create(name, 1, '--replication-factor 2');
+    await hosts.call(name, ['SET', 'name', name]);
+  }
+  for (const command of [
+    ['REPLICAOF', 'NO', 'ONE'],
+    ['CONFIG', 'SET', 'appendonly', 'no'],
+    ['FLUSHALL', 'SYNC'],
+    ['HSET', 'evenkeel:position', 'end', '0'],
+    ['DEL', 'name', 'evenkeel:position'],
+    ['DEL', 'name', ['evenkeel:position']],
+  ])
+    await expect(hosts.call('kv', command), String(command)).rejects.toThrow('400');
+  await expect(hosts.call('kv', ['INCR', 'name'])).rejects.toThrow('not an integer');
+  for (const name of ['kv', 'other']) expect(await hosts.call(name, ['GET', 'name'])).toBe(name);
+
+  const { copyAddress = '' } = hosts.router.route('kv', 'name') ?? {};
+  const stranger = new Valkey(copyAddress, { enableReadyCheck: false, retryStrategy: () => null });
+  onTestFinished(() => stranger.disconnect());
+  await expect(stranger.set('name', 'x')).rejects.toThrow('NOAUTH');
+  await expect(stranger.auth(hosts.passwordOf('other'))).rejects.toThrow('WRONGPASS');
+  expect(await stranger.auth(hosts.passwordOf('kv'))).toBe('OK');
+});
+
+it('passes broker check', async () => {
+  const agent = [process.execPath, '--import', 'tsx', join(EXAMPLE, 'agent.ts')];
+  const env = { VALKEY_SERVER: SERVER ?? '', VALKEY_SECRET: 'for the check' };
+  const check = new Process(['broker', 'check', '--step-timeout', '60s', '--', ...agent], env);
+  await check.exited;
+  expect(check.stdout + check.stderr).toContain('no rule was broken');
+});
+
+it('starts a cluster with one command, on which the client counts', async () => {
+  const [NODE_PORT = '', PEER_PORT = ''] = (await freePorts(2)).map(String);
+  const cluster = new Process([], { ...WITH_TSX, NODE_PORT, PEER_PORT }, join(EXAMPLE, 'cluster.ts'));
+  onTestFinished(async () => void (await cluster.kill('SIGTERM')));
+  await cluster.line(/^ready/);
+  const env = { ...WITH_TSX, EVENKEEL_ENDPOINTS: `127.0.0.1:${NODE_PORT}` };
+  const client = new Process([], env, join(EXAMPLE, 'client.ts'));
+  onTestFinished(async () => void (await client.kill()));
+  await client.line(/^visitor-\d \d+ on h\d and h\d h\d$/);
+});
+
+/** A process that has ended stays listed as a zombie until somebody reaps it. */
+function isRunning(pid: number): boolean {
+  try {
+    return !/\) Z /.test(readFileSync(`/proc/${pid}/stat`, 'utf8'));
+  } catch {
+    return false;
+  }
+}
