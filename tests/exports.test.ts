@@ -35,14 +35,15 @@ const EXPORTS = {
       ActiveShard AdminAnswer AdminArguments AdminClientOptions AdminMethod AdminParams AdminResult
       AppendOptions Appended Attempt Awaitable Broker BrokerAnswers BrokerClientHandlers BrokerClientOptions
       BrokerLog BrokerOptions BrokerStorage BrokerView CertificateMessage Clock CloseOptions Closed
-      ConnectionOptions CopyReportMessage DiskHealth DiskSpace DroppedLog EpochStarts ErrorCode ExitOptions
-      FoundLog HandleOptions HistoryPosition IncomingShard Inventory InventoryResource KeyCall KeyShard
-      KeyedState Lifecycle LoadReportMessage LocalCopy LogId LogStorage Net NewShard NoteName OwnedShard
-      Owner Random ReadResult Registration RequestCountsMessage RequestKey RequestRoute RequestShard
-      ResourceOptions Router RouterOptions RunOptions RunningCheck SendOptions ServeOptions ServedShard
-      ShardReportMessage ShardResult StateByKeyOptions StorageCheck StorageCheckOptions StoreCount
-      StoredRecord Target Timer TokenSource UpgradeOptions ViewUpdate WatchedAssignment WatchedBroker Work
-      Worker WorkerEvent WorkerMetric WorkerOptions WorkerState`,
+      ConnectionOptions CopiesOptions Copy CopyReportMessage DiskHealth DiskSpace DroppedLog EpochStarts
+      ErrorCode ExitOptions Following FoundLog HandleOptions HistoryPosition IncomingShard Inventory
+      InventoryResource KeyCall KeyShard KeyedState Lifecycle LoadReportMessage LocalCopy LogId LogStorage
+      ManagedCopies Net NewCopy NewShard NoteName OwnedShard Owner Peer Position Progress Random ReadResult
+      Registration RequestCountsMessage RequestKey RequestRoute RequestShard ResourceOptions Router
+      RouterOptions RunOptions RunningCheck SendOptions ServeOptions ServedShard ShardReportMessage
+      ShardResult StateByKeyOptions StorageCheck StorageCheckOptions StoreCount StoredRecord Target Timer
+      TokenSource UpgradeOptions ViewUpdate WatchedAssignment WatchedBroker Work Worker WorkerEvent
+      WorkerMetric WorkerOptions WorkerState`,
   },
   './postgres': {
     values: 'TABLES_SQL createTables postgresStore',

@@ -5,7 +5,7 @@ import type { Files } from './files.ts';
 
 /** How long a dropped copy stays, unless it is kept for an operator, ms. */
 const KEEP_DROPPED_MS = 24 * 3_600_000;
-const NAME = /^(?<copy>(?<shard>.+)@\d+)\.(?<atMs>\d+)\.(?<end>\d+)(?<kept>\.kept)?$/;
+const NAME = /^(?<copy>(?<shard>(?:[^%]|%[2-7][\dA-F])+)@\d+)\.(?<atMs>\d+)\.(?<end>\d+)(?<kept>\.kept)?$/;
 
 interface AsideCopy {
   readonly name: string;

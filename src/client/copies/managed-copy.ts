@@ -158,7 +158,7 @@ export class ManagedCopy<C extends Copy> {
     if (engine === null) return this.#open();
     // A store that has taken a new id must appear under that name.
     if (this.#name !== directory.identity.storeId) return this.#close().then(() => 0);
-    if (clock.now() >= this.#atMs.check) await this.#check(engine);
+    if (clock.now() >= this.#atMs.check) return this.#check(engine).then(() => 0);
     if (role.kind === 'lead') return this.#lead(engine, role);
     if (role.kind === 'follow') return this.#follow(engine, role);
     await this.#standBy(engine);
@@ -178,7 +178,8 @@ export class ManagedCopy<C extends Copy> {
   #lacksWrites(): boolean {
     const { client, self } = this.#host;
     const row = rowOf(client, this.entry);
-    return this.entry.isEmptied && row?.inSync.includes(self) === true && !this.#isAdopted(row);
+    const isCounted = row !== undefined && row.durable !== false && row.inSync.includes(self);
+    return this.entry.isEmptied && isCounted && !this.#isAdopted(row);
   }
 
   #isAdopted(row: WatchedAssignment | undefined): boolean {
@@ -213,9 +214,7 @@ export class ManagedCopy<C extends Copy> {
     }
     this.#engine.check();
     this.#has = STAND_BY.key;
-    const position = await this.#engine.position();
-    this.entry.isEmptied ||= position.end === 0 && this.entry.position.end > 0;
-    this.entry.position = position;
+    await this.#readPosition(this.#engine);
     await directory.save();
     this.#atMs.opened = clock.now();
     this.condition.end();
@@ -223,18 +222,16 @@ export class ManagedCopy<C extends Copy> {
     return 0;
   }
 
+  async #readPosition(engine: Engine<C>): Promise<Position> {
+    const position = await engine.position();
+    this.entry.isEmptied ||= position.end === 0 && this.entry.position.end > 0;
+    return (this.entry.position = position);
+  }
+
   /** Asks for the position, which shows that the engine lives. */
   async #check(engine: Engine<C>): Promise<void> {
     const { clock, uncompared } = this.#host;
-    const position = await engine.position();
-    if (
-      position.end === 0 &&
-      this.entry.position.end > 0 &&
-      this.#has !== null &&
-      !this.#has.startsWith('follows')
-    )
-      throw new Error('the copy has become empty');
-    this.entry.position = position;
+    const position = await this.#readPosition(engine);
     this.#atMs.check = clock.now() + EVERY_MS.check;
     if (this.#comparedAt !== null && !isAhead(asLogPosition(this.#comparedAt), asLogPosition(position)))
       uncompared.compared(this.entry.shard);
@@ -248,7 +245,7 @@ export class ManagedCopy<C extends Copy> {
     this.#leaveRole();
     await engine.standBy();
     this.#took(STAND_BY);
-    this.entry.position = await engine.position();
+    await this.#readPosition(engine);
   }
 
   #leaveRole(): void {
@@ -277,6 +274,7 @@ export class ManagedCopy<C extends Copy> {
       this.#role().kind === 'lead' && rowOf(client, this.entry)?.epoch === role.row.epoch;
     if (this.#has !== role.key) {
       await this.#standBy(engine);
+      if (this.#lacksWrites()) return 0;
       if (this.#isAdopted(role.row) && this.entry.position.end === 0 && directory.hasAside(this.entry))
         return this.#takeBack();
       const { position } = this.entry;
@@ -355,8 +353,8 @@ export class ManagedCopy<C extends Copy> {
       if (!follows) return 0;
       this.#took(role);
       this.condition.works();
+      await this.#readPosition(engine);
       this.entry.isEmptied = false;
-      this.entry.position = await engine.position();
       await directory.save();
     }
     if (uncompared.has(row.shard)) this.#comparedAt ??= await engine.position(leader).catch(() => null);

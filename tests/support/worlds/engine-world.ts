@@ -190,7 +190,7 @@ export class EngineWorld extends ServiceWorld {
   static async open(hosts: string[], stream: object = {}, seed = 1) {
     const world = new EngineWorld(seed);
     await world.connect();
-    await world.call('placement.setPolicy', { policy: { settleMs: 500, restoreAfterMs: 60_000 } });
+    await world.call('placement.policy.set', { settleMs: 500, restoreAfterMs: 60_000 });
     for (const host of hosts) await world.startHost(host);
     await world.call('resource.create', { name: 'kv', shards: 2, ...stream });
     await world.untilWhole();
@@ -204,7 +204,7 @@ export class EngineWorld extends ServiceWorld {
   }
 
   get rows() {
-    return this.leader(this.lives) === undefined ? [] : [...this.state.assignments.values()];
+    return this.leader(this.lives) === undefined ? [] : this.state.assignments.list();
   }
 
   get row() {
@@ -263,7 +263,7 @@ export class EngineWorld extends ServiceWorld {
     const options = {
       ...this.connection(process),
       id,
-      clusterId: this.clusterId,
+      clusterId: 'test',
       directory: 'data',
       open,
       log,

@@ -31,12 +31,12 @@ describe('under traffic', () => {
     await world.startHost('h2');
     expect(await world.findDamage()).toEqual([]);
     expect(longestPause(world)).toBeLessThan(1_000);
-    expect([world.warnings, asideOn(world, 'h1').length]).toEqual([[], 3]);
+    expect([world.warnings, asideOn(world, 'h1').length]).toEqual([[], 4]);
   });
 
   it('a snapshot that takes longer than moveStallMs is not abandoned', async () => {
     const world = await EngineWorld.open(FOUR, { shards: 1 });
-    await world.call('placement.setPolicy', { policy: { moveStallMs: 4_000 } });
+    await world.call('placement.policy.set', { moveStallMs: 4_000 });
     world.snapshotMs = 20_000;
     const leaving = followerIn(world);
     await world.call('broker.drain', { id: leaving });
