@@ -358,9 +358,9 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     seeds: 10,
     edits: [
       {
-        file: 'src/client/replica/in-sync.ts',
-        find: '!row.inSync.includes(id) && isWhole(state, id) && mayJoin(id)',
-        replace: '!row.inSync.includes(id) && mayJoin(id)',
+        file: 'src/client/kit/led-shard.ts',
+        find: 'isWhole(this.#state, id) && this.#mayJoin(id)',
+        replace: 'this.#mayJoin(id)',
       },
     ],
   },

@@ -184,6 +184,7 @@ export class EngineWorld extends ServiceWorld {
   /** Returns the error with which a server fails to start. */
   failsToOpen = (_host: string, _shard: string): string | null => null;
   isWriting = true;
+  writeEveryMs = 50;
   readonly #files = new Map<string, HostFiles>();
   #values = 0;
 
@@ -311,7 +312,7 @@ export class EngineWorld extends ServiceWorld {
 
   /** Offers each write to every host, since one that does not lead must refuse it. */
   #write(client: SimProcess, shard: string) {
-    client.clock.setTimeout(() => this.#write(client, shard), 50);
+    client.clock.setTimeout(() => this.#write(client, shard), this.writeEveryMs);
     if (!this.isWriting) return;
     for (const { process, copies } of this.agents.values()) {
       const value = this.#values++;

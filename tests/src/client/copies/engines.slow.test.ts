@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { SimRandom } from '../../../../sim/world/random.ts';
+import { backupOfDirectory, decodeBackup, restoreDirectory } from '../../../../src/backup/index.ts';
 import { scaled } from '../../../support/scale.ts';
 import { EngineWorld } from '../../../support/worlds/engine-world.ts';
 
@@ -182,6 +183,53 @@ describe('the last copy in sync', () => {
     expect(asideOn(world, leader)).toEqual([expect.stringContaining('.kept/')]);
     expect(world.state.brokers.get(leader)!.kept).toMatchObject({ copies: 1, shards: ['stream:kv/0'] });
   });
+});
+
+it('a cluster that is restored from an old backup finds the writes that came later', async () => {
+  const world = await EngineWorld.open(THREE);
+  const tool = world.process('tool');
+  const placeOn = (host: string, directory: string) => {
+    const disk = world.disk(host).diskOf(tool);
+    return { disk, directory, random: tool.random, snapshotChunkBytes: 65_536, wallMs: tool.clock.wallNow() };
+  };
+  const stopped = world.nodes.find((life) => life !== world.leader(world.nodes))!;
+  world.kill(stopped);
+  const file = await world.outcome(backupOfDirectory(placeOn(stopped.process.host, 'data')));
+  await world.startHost('h4');
+  await world.call('broker.drain', { id: 'h1' });
+  await world.until('the drain', () => !world.state.copies.has('h1'));
+  await expectWritesToGoOn(world);
+  for (const life of world.nodes) world.kill(life);
+  const founder = { nodeId: 'n1', address: 'n1:7501' };
+  await world.outcome(restoreDirectory(decodeBackup(file, 'backup'), founder, placeOn('n1', 'restored')));
+  world.begin('n1', { dataDir: 'restored' }, ['n1']);
+  await world.advance(15_000);
+  await expectWritesToGoOn(world);
+  expect(await world.findDamage()).toEqual([]);
+});
+
+it('a join waits for a follower that is always a little behind', async () => {
+  const world = await EngineWorld.open(['h1'], { shards: 1, replicationFactor: 1 });
+  world.writeEveryMs = 5;
+  await world.startHost('h2');
+  await world.call('resource.alter', { name: 'kv', replicationFactor: 2 });
+  await world.until('the join', () => world.row.inSync.length === 2, 5_000);
+  world.killHost('h1');
+  await world.until('the failover', () => world.row.leader === 'h2');
+  world.writeEveryMs = 50;
+  await world.startHost('h1');
+  expect(await world.findDamage()).toEqual([]);
+});
+
+it.each([
+  [{ end: 1, followers: new Map() }, 'the followers of progress must be a plain object'],
+  [{ end: NaN, followers: {} }, 'the end of progress must be a whole number from 0, not NaN'],
+  [{ end: 0, followers: {} }, 'the offset has gone back'],
+])('a wrong answer of progress is a failure of the copy, case %#', async (answer, error) => {
+  const world = await EngineWorld.open(THREE, { shards: 1 });
+  Object.assign(world.serverOf(world.row.leader)!, { progress: async () => answer });
+  await world.advance(2_000);
+  expect([world.warnings, await world.findDamage()]).toEqual([[expect.stringContaining(error)], []]);
 });
 
 it('a resource that is deleted and created again begins empty, beside another on the same hosts', async () => {
