@@ -184,13 +184,14 @@ export class EngineWorld extends ServiceWorld {
   /** Returns the error with which a server fails to start. */
   failsToOpen = (_host: string, _shard: string): string | null => null;
   isWriting = true;
+  writeEveryMs = 50;
   readonly #files = new Map<string, HostFiles>();
   #values = 0;
 
   static async open(hosts: string[], stream: object = {}, seed = 1) {
     const world = new EngineWorld(seed);
     await world.connect();
-    await world.call('placement.setPolicy', { policy: { settleMs: 500, restoreAfterMs: 60_000 } });
+    await world.call('placement.policy.set', { settleMs: 500, restoreAfterMs: 60_000 });
     for (const host of hosts) await world.startHost(host);
     await world.call('resource.create', { name: 'kv', shards: 2, ...stream });
     await world.untilWhole();
@@ -204,7 +205,7 @@ export class EngineWorld extends ServiceWorld {
   }
 
   get rows() {
-    return this.leader(this.lives) === undefined ? [] : [...this.state.assignments.values()];
+    return this.leader(this.lives) === undefined ? [] : this.state.assignments.list();
   }
 
   get row() {
@@ -263,7 +264,7 @@ export class EngineWorld extends ServiceWorld {
     const options = {
       ...this.connection(process),
       id,
-      clusterId: this.clusterId,
+      clusterId: 'test',
       directory: 'data',
       open,
       log,
@@ -311,7 +312,7 @@ export class EngineWorld extends ServiceWorld {
 
   /** Offers each write to every host, since one that does not lead must refuse it. */
   #write(client: SimProcess, shard: string) {
-    client.clock.setTimeout(() => this.#write(client, shard), 50);
+    client.clock.setTimeout(() => this.#write(client, shard), this.writeEveryMs);
     if (!this.isWriting) return;
     for (const { process, copies } of this.agents.values()) {
       const value = this.#values++;
