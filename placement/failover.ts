@@ -3,6 +3,7 @@ import type { LeaderCounts } from './meanwhile/leader-counts.ts';
 import {
   compareShards,
   hashText,
+  preferLoaded,
   scoreOf,
   WITHOUT_LAYOUT,
   type Reports,
@@ -42,7 +43,10 @@ export function failoverBy(
   // Many shards have the same candidates, and their table costs more than the choice.
   const tables = new Map<string, BrokerTable>();
   for (const row of [...vacancies(pass).values()].sort((a, b) => compareShards(a.shard, b.shard))) {
-    const able = row.replicas.filter((id) => mayLead(pass, row, id));
+    const able = preferLoaded(
+      row.replicas.filter((id) => mayLead(pass, row, id)),
+      reports.loading?.get(row.shard),
+    );
     if (able.length === 0) continue;
     const key = able.toSorted().join('\n');
     const table =

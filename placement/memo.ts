@@ -51,8 +51,9 @@ export function reusablePreview(memo: Memo | null, key: string | null, nowMs: nu
  * also depend on this pass's steps or reports, and so cannot be cached.
  */
 export function inputKey({ cluster, written, reports }: Pass): string | null {
-  const { unheard, unconfirmed, late } = reports;
-  if (written.size + unheard.size + unconfirmed.size + (late?.size ?? 0) > 0) return null;
+  const { unheard, unconfirmed, late, loading } = reports;
+  if (written.size + unheard.size + unconfirmed.size + (late?.size ?? 0) + (loading?.size ?? 0) > 0)
+    return null;
   // The direction of a deploy depends on how long a worker has been stopping.
   if ([...cluster.brokers.values()].some(({ shutdown }) => shutdown === 'stopping')) return null;
   return JSON.stringify([cluster.version, cluster.writes, cluster.facts]);

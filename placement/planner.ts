@@ -31,6 +31,7 @@ import {
   Pass,
   place,
   promote,
+  replaceFailedCopies,
   decideSettling,
   spreadSuspects,
   startMoves,
@@ -147,6 +148,7 @@ export class Planner {
     pass.followsOutdatedLayout = isOutdated && isPostponed && atMs <= pass.nowMs;
     const hold = holdOn(pass, header, isOutdated && !pass.followsOutdatedLayout);
     startUrgentHandOvers(pass, adopted?.decided.aims ?? []);
+    replaceFailedCopies(pass, hold);
     startMoves(pass, queue, hold, (entry) => this.#explainer(pass).why({ ...entry, shard: entry.row.shard }));
     handOverAll(pass, reliefMoves(pass, events[0]?.atMs ?? Infinity));
     for (const deadlineMs of [atMs, memo?.expiresAtMs, header?.expiresAtMs]) pass.wakeAt(deadlineMs ?? 0);

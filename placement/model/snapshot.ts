@@ -83,6 +83,8 @@ export interface Reports {
    * can take. Default: none.
    */
   readonly late?: ReadonlySet<string>;
+  /** The brokers whose copies are still loading, by shard key. Such a leader is not blamed for its delay. Default: none. */
+  readonly loading?: ReadonlyMap<string, readonly string[]>;
   /**
    * The factor by which `fenceTimeoutMs` is stretched while the nodes are slow, because a delay may then be
    * the nodes' own. Default: 1.

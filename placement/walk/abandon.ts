@@ -1,5 +1,7 @@
 import {
   fenceTimeoutOf,
+  hasFailed,
+  soundCopies,
   whyLeadsNothing,
   withFailure,
   type Assignment,
@@ -47,6 +49,10 @@ export function groundsToAbandon(pass: Pass, row: Assignment, move: Move): Groun
   }
   const broken = pass.brokenConstraint(row, to);
   if (broken !== null) return { rule: 'constraint', detail: `destination ${to} ${broken}`, failedAt: null };
+  // A new copy that fails has until `moveStallMs` to recover, since abandoning the move would drop that copy.
+  if (hasFailed(row, to) && (fenced || !move.copied)) {
+    return { rule: 'destination_gone', detail: `the copy on ${to} has failed`, failedAt: null };
+  }
   if (fenced && pass.report(row)?.destinationRenewed === true) {
     return { rule: 'destination_renewed', detail: `${to} registered again after the fence`, failedAt: null };
   }
@@ -60,7 +66,7 @@ export function groundsToAbandon(pass: Pass, row: Assignment, move: Move): Groun
     return { rule: 'destination_gone', detail: `destination ${to} may not lead (${bar})`, failedAt: null };
   const cut = whyCutOff(pass, row, move);
   if (cut !== null) return { rule: 'unreachable', detail: cut, failedAt: null };
-  const isBack = drops !== null && pass.mayHold(row, drops) && row.inSync.includes(drops);
+  const isBack = drops !== null && pass.mayHold(row, drops) && soundCopies(row).includes(drops);
   if (move.role === 'follower' && move.reason === 'restore' && isBack) {
     return { rule: 'copy_returned', detail: `${drops} is back and in sync`, failedAt: null };
   }
@@ -68,7 +74,7 @@ export function groundsToAbandon(pass: Pass, row: Assignment, move: Move): Groun
   // A leader that has not confirmed the shard cannot be fenced.
   if (move.role !== 'leader' || !pass.reports.unconfirmed.has(row.shard)) return null;
   const detail = `${row.leader} did not confirm the shard within ${pass.policy.fenceTimeoutMs} ms (fenceTimeoutMs)`;
-  return { rule: 'leader_unconfirmed', detail, failedAt: 'leader' };
+  return { rule: 'leader_unconfirmed', detail, failedAt: pass.isLoading(row, row.leader) ? null : 'leader' };
 }
 
 function fenceTimedOut(pass: Pass, row: Assignment, move: Move): Grounds | null {

@@ -47,6 +47,7 @@ export class Cluster {
   readonly #copies = new Map<string, number>();
   readonly #moving = new Map<string, Assignment>();
   readonly #failing = new Map<string, Assignment>();
+  readonly #withFailedCopies = new Map<string, Assignment>();
   /** Rows with an aim or a move. */
   readonly #underWay = new Map<string, Assignment>();
   /** For each broker, the number of shards that the broker leads once the moves in flight have finished. */
@@ -140,6 +141,11 @@ export class Cluster {
   /** The rows whose handler fails on their owner, by shard key. */
   get failing(): ReadonlyMap<string, Assignment> {
     return this.#failing;
+  }
+
+  /** The rows that have a copy marked as failed, by shard key. */
+  get withFailedCopies(): ReadonlyMap<string, Assignment> {
+    return this.#withFailedCopies;
   }
 
   /**
@@ -239,6 +245,7 @@ export class Cluster {
     if (before !== undefined) this.#stoppingGroupOf(before)?.delete(shard);
     if (row !== undefined) this.#stoppingGroupOf(row)?.set(shard, row);
     put(this.#failing, shard, row && isFailing(row) ? row : undefined);
+    put(this.#withFailedCopies, shard, row?.failedCopies ? row : undefined);
     put(this.#moving, shard, row?.move ? row : undefined);
     if (this.#unserved !== null) put(this.#unserved, shard, row && !this.leaderServes(row) ? row : undefined);
     const underWay = row?.move || row?.aim ? row : undefined;

@@ -1,4 +1,5 @@
 export { Cluster, shardsOf, type Facts } from './cluster.ts';
+export { replaceFailedCopies } from './failed-copies.ts';
 export { isNearEnough } from './fence.ts';
 export { advanceMove } from './moves.ts';
 export * from './operator.ts';

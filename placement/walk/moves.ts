@@ -14,6 +14,7 @@
  * allow. `docs/images/move.svg` draws the steps.
  */
 import {
+  hasFailed,
   splitShard,
   type Assignment,
   type DecidedAssignment,
@@ -112,6 +113,7 @@ function fenceIfReady(pass: Pass, row: Assignment, staged: Move): void {
   const { to } = staged;
   if (!pass.cluster.leaderServes(row) || row.state !== 'active' || isPreparing(pass, row, staged)) return;
   if (waitsForSaves(pass, row) || awaitsCheck(pass, row, staged)) return;
+  if (hasFailed(row, to) || hasFailed(row, row.leader)) return;
   const report = pass.report(row);
   const synced = row.inSync.includes(to);
   if (!synced && (report === null || !isNearEnough(report, pass.policy))) return;

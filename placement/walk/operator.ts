@@ -1,5 +1,7 @@
 import {
   BY_HAND,
+  hasFailed,
+  soundCopies,
   whyNoNewCopies,
   scopeFinder,
   withAim,
@@ -116,6 +118,8 @@ function moveRefusal(pass: Pass, row: Assignment, { role, from, to }: MoveReques
   if (move !== null) return `a ${move.role} move to ${move.to} is in flight: cancel or replace it`;
   if (row.parked !== undefined) return 'it is parked: resume it first';
   if (!cluster.leaderServes(row)) return `its leader ${leader} (${pass.lifecycle(leader)}) does not serve it`;
+  const failed = [leader, to].find((id) => hasFailed(row, id));
+  if (failed !== undefined) return `${failed} reports its copy as failed`;
   if (!pass.isLive(to)) return `${to} is ${pass.lifecycle(to)}, not live`;
   const bar = whyNoNewCopies(cluster.brokers.get(to));
   if (bar !== null) return `${to} takes nothing new (${bar}): choose another broker`;
@@ -206,7 +210,7 @@ export function abandonRefusal(snapshot: PlacementSnapshot, reports: Reports, sh
   if (row === undefined) return `${shard} was never placed`;
   // A leader that never opened the shard has no log.
   if (reports.unconfirmed.get(shard) === 'never') return null;
-  const holder = row.inSync.find((id) => pass.serves(id));
+  const holder = soundCopies(row).find((id) => pass.serves(id));
   if (holder !== undefined)
     return `${shard}: ${holder} (${pass.lifecycle(holder)}) has all records. If it has just died, try again in a few seconds`;
   const until = Math.max(

@@ -4,6 +4,7 @@ import {
   isLive,
   isServing,
   MoveSlots,
+  soundCopies,
   splitShard,
   writeStep,
   type Assignment,
@@ -120,6 +121,11 @@ export class Pass {
     return id !== null && this.reports.late?.has(id) === true;
   }
 
+  /** Whether the broker says that its copy of the shard is still loading. */
+  isLoading({ shard }: Assignment, id: string): boolean {
+    return this.reports.loading?.get(shard)?.includes(id) === true;
+  }
+
   lifecycle(id: string): Lifecycle {
     if (this.serves(id) && !this.isLive(id)) return 'draining';
     return this.cluster.brokers.get(id)?.lifecycle ?? 'left';
@@ -144,12 +150,12 @@ export class Pass {
   }
 
   /**
-   * Whether the copy on this broker may be dropped. For a durable shard, another in-sync copy must be on a
-   * broker that was heard.
+   * Whether the copy on this broker may be dropped. For a durable shard, another in-sync copy that has not failed
+   * must be on a broker that was heard.
    */
   mayDrop(row: Assignment, id: string): boolean {
     if (!this.cluster.resourceOf(row.shard).durable) return true;
-    return row.inSync.some((other) => other !== id && this.isHeard(other));
+    return soundCopies(row).some((other) => other !== id && this.isHeard(other));
   }
 
   /** Returns the last report of the shard's leader, or `null` if that report is about an older generation. */

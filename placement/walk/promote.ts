@@ -2,7 +2,6 @@ import { worksOn } from '../model/broker/workers.ts';
 import {
   hasFailed,
   hasWorkerLabel,
-  MOST_TRIES,
   splitShard,
   withFailure,
   writeStep,
@@ -149,11 +148,12 @@ export function promote(pass: Pass, row: Assignment, { to, keeps }: Promotion, w
   const { durable } = pass.cluster.resourceOf(row.shard);
   const inSync = including(row.inSync, to).filter((id) => durable || pass.serves(id));
   // If the old leader is up but did not confirm, record a failure against it. Otherwise each layout would
-  // hand that broker another shard that it does not open.
-  const failed = pass.cluster.leaderServes(row) && {
-    failedMoves: row.failedMoves + 1,
-    failures: withFailure(pass.failures(row), from, pass.nowMs, MOST_TRIES),
-  };
+  // hand that broker another shard that it does not open. A copy that loads is nobody's fault.
+  const failed = pass.cluster.leaderServes(row) &&
+    !pass.isLoading(row, from) && {
+      failedMoves: row.failedMoves + 1,
+      failures: withFailure(pass.failures(row), from, pass.nowMs),
+    };
   const replicas = isNew ? [to, ...row.replicas] : row.replicas;
   pass.write(
     row,

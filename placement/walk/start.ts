@@ -1,4 +1,5 @@
 import {
+  hasFailed,
   hasOwnPace,
   isOptional,
   whyLeadsNothing,
@@ -150,7 +151,8 @@ function obstacleInShard(pass: Pass, entry: QueuedMove): WaitReason | null {
   if (needsEarlierMove(entry) || row.move !== null || pass.written.has(row.shard)) return 'earlier_move';
   // Wait until the leader has confirmed the shard. The confirmation raises the generation, so an earlier step
   // would be refused as stale.
-  if (!pass.cluster.leaderServes(row) || row.state !== 'active') return 'leader';
+  if (!pass.cluster.leaderServes(row) || row.state !== 'active' || hasFailed(row, row.leader))
+    return 'leader';
   if (waitsForSaves(pass, row)) return 'unsaved';
   if (drops !== null && !pass.serves(drops) && (isLeased(pass, row, drops) || isAwaited(pass, row, drops)))
     return 'leased';

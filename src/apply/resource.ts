@@ -1,5 +1,6 @@
 import {
   hasFeature,
+  soundCopies,
   resourceFields,
   resourceKey,
   shardKey,
@@ -143,7 +144,7 @@ export function abandonShard(state: ClusterState, command: CommandOf<'abandonSha
   }
   if (row.parked !== undefined)
     return refuse('refused', `${shard} is parked, and has no records: resume it instead`);
-  const serving = row.inSync.find(servingIn(state));
+  const serving = soundCopies(row).find(servingIn(state));
   // A shard that no leader ever confirmed has no records to lose.
   if (serving !== undefined && row.served !== 'never') {
     return refuse(

@@ -1,5 +1,6 @@
 import {
   awaitedCopies,
+  hasFailed,
   hasFeature,
   isServing,
   splitShard,
@@ -27,7 +28,7 @@ export function adoptionProblem(
   if (from === undefined) return { code: 'not_found', message: noneNamed('broker', broker) };
   if (state.resources.get(splitShard(shard).resource)?.durable !== true)
     return refused(`${shard} is not durable, so any broker may lead it: there is no log to adopt`);
-  const serves = (id: string): boolean => isServing(state.brokers.get(id));
+  const serves = (id: string): boolean => isServing(state.brokers.get(id)) && !hasFailed(row, id);
   const holder = row.inSync.find(serves);
   const waits = hasFeature(state, 'comparedLeaders') && awaitedCopies(row, serves).length > 0;
   if (waits && broker !== holder)
@@ -38,6 +39,8 @@ export function adoptionProblem(
     return refused(`${shard}: ${holder} has all records, so no copy needs to be adopted`);
   if (from.imported || !isServing(from) || from.shutdown !== undefined)
     return refused(`broker ${broker} is not running: start it on its data directory, then adopt its copy`);
+  if (hasFailed(row, broker))
+    return refused(`${shard}: ${broker} reports its copy as failed: repair that copy, or adopt another`);
   return null;
 }
 

@@ -44,11 +44,13 @@ export function observe(
   }
   const { unserved } = leaderTerm.outages;
   const waits = listWaits(shard === undefined ? unserved.list() : [unserved.get(shard) ?? []].flat(), nowMs);
+  const copies = leaderTerm.reports.copies.listBusy(shard).slice(0, MAX_REPORTED);
   return {
     nowMs,
     absent: owners.flatMap((owner) => describeAbsence(leaderTerm, owner)),
     reports,
     waits,
+    ...(copies.length > 0 && { copies }),
     ...(shard === undefined && {
       traffic: leaderTerm.workers.traffic.list(nowMs),
       ...troubledKeys(leaderTerm),

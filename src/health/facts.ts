@@ -32,6 +32,7 @@ export const FACTS = {
   restore_unfinished: ['shards'],
   records_kept: ['broker', 'copies', 'records'],
   copies_lacking: ['resource', 'shards'],
+  copies_failed: ['broker', 'copies', 'shard', 'error'],
   copy_losing_ground: ['shard', 'broker', 'leader', 'recordsLeft', 'copiedPerSecond', 'appendedPerSecond'],
   broker_gone: ['broker', 'copies'],
   broker_silent: ['broker', 'forMs'],

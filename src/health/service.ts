@@ -61,6 +61,9 @@ const ADVICE: Partial<Record<ShardCause, (count: CauseCount, state: Advised) => 
       ? '; it may still be saving keys to a slow store'
       : ''),
   slow_activation: readTheLog,
+  slow_load: ({ broker }) => `wait, or check the log of ${broker}`,
+  copy_failed: ({ shard }) =>
+    `repair that copy, or start another broker with a copy in sync. If neither is possible, run evenkeel shard adopt ${shard} --from BROKER`,
   unreported: readTheLog,
   parked: ({ shard }) => `fix the cause, then run evenkeel shard resume ${shard}`,
   too_few_in_sync: ({ broker }, { cutOff }) =>

@@ -4,11 +4,13 @@ import {
   compareStrings,
   failureCounts,
   hasWorkerLabel,
+  isAboutCopying,
   isServing,
   MOST_TRIES,
   replacedAtMs,
   type DueRow,
   type Failure,
+  type ObservedCopy,
 } from '../../placement/model/index.ts';
 import type { BrokenLink, Concerns } from '../node/index.ts';
 import { rowsWithCopyOn, type AssignmentRow, type BrokerRow, type StateView } from '../state/index.ts';
@@ -27,11 +29,13 @@ import {
   type Load,
   type ReplicationRow,
 } from '../views/index.ts';
+import { counted } from '../platform/text/counted.ts';
 import { firstLines, firstOf } from '../platform/text/lists.ts';
 import { inSlices } from '../platform/slices.ts';
 import { alarmChecks } from './alarms.ts';
 import { brokerStateChecks } from './broker-states.ts';
 import { fact } from './facts.ts';
+import { failedCopiesText, failedCopyFacts, listFailedCopies, type FailedOnBroker } from './failed-copies.ts';
 import { lagChecks, withoutCutOff } from './lag.ts';
 import { linkChecks } from './links.ts';
 import { modeChecks } from './modes.ts';
@@ -93,7 +97,14 @@ export async function shardChecks(
       : leaders!,
     ...links,
     copiesCheck(
-      { lacking, waiting, isLosing: losing !== undefined, broken },
+      {
+        lacking,
+        waiting,
+        isLosing: losing !== undefined,
+        broken,
+        failed: await listFailedCopies(state, clock),
+        busy: conditions.observed?.copies ?? [],
+      },
       state,
       await countLoads(state, clock),
     ),
@@ -117,16 +128,22 @@ interface MissingCopies {
   readonly waiting: number;
   readonly isLosing: boolean;
   readonly broken?: readonly BrokenLink[];
+  readonly failed?: readonly FailedOnBroker[];
+  /** The copies that load or copy. */
+  readonly busy?: readonly ObservedCopy[];
 }
 
 export function copiesCheck(
-  { lacking, waiting, isLosing, broken = [] }: MissingCopies,
+  { lacking, waiting, isLosing, broken = [], failed = [], busy = [] }: MissingCopies,
   state: StateView,
   loads: ReadonlyMap<string, Load>,
 ): Finding {
   const name = 'copies';
   const { short } = sumReplication(lacking);
-  const facts = lacking.map((row) => fact('copies_lacking', { ...row, shards: row.short }));
+  const facts = [
+    ...lacking.map((row) => fact('copies_lacking', { ...row, shards: row.short })),
+    ...failedCopyFacts(failed),
+  ];
   if (short === 0) return { name, ok: true, detail: 'every shard has all its in-sync copies' };
   const behind = brokersWith(
     state,
@@ -137,10 +154,27 @@ export function copiesCheck(
   const others = behind.filter(({ id }) => !broken.some(({ from }) => from === id));
   if (others.length < behind.length) parts.push('some copies cannot reach their leader: see the check links');
   if (others.length > 0) parts.push(firstOf(others.map(absenceText)));
+  parts.push(...failedCopiesText(failed), ...busyText(busy));
+  const expected = others.filter(({ maintenance }) => maintenance === undefined);
+  const explained = (id: string): number =>
+    (failed.find(({ first }) => first.broker === id)?.copies ?? 0) +
+    busy.filter(({ broker }) => broker === id).length;
+  const silent = expected.find((row) => isServing(row) && loads.get(row.id)!.outOfSync > explained(row.id));
   if (isLosing) parts.push('some copies do not catch up: see the check lag');
-  else if (behind.length === 0 || others.some(({ maintenance }) => maintenance === undefined))
+  else if (behind.length === 0 || !expected.every(isServing))
     parts.push('start missing brokers, or wait for new copies');
+  if (!isLosing && silent !== undefined)
+    parts.push(
+      `if a copy stays behind, replace it: evenkeel move start SHARD --role follower --from ${silent.id} --to BROKER`,
+    );
   return { name, ok: false, detail: parts.join('; '), shards: short, facts };
+}
+
+function busyText(busy: readonly ObservedCopy[]): string[] {
+  return (['loading', 'copying'] as const).flatMap((state) => {
+    const count = busy.filter((copy) => copy.state === state).length;
+    return count === 0 ? [] : `${counted(count, 'copy is', 'copies are')} ${state}`;
+  });
 }
 
 function brokersWith(state: StateView, matches: (row: BrokerRow) => boolean): BrokerRow[] {
@@ -212,7 +246,7 @@ interface Failing {
   /** Shards that still have a move to make and whose moves have failed several times in a row. */
   readonly count: number;
   readonly worst: AssignmentRow | null;
-  readonly failures: (Failure & { readonly from: string })[];
+  readonly failures: (Failure & { readonly from: string; readonly isOfCopy: boolean })[];
 }
 
 const failingMoves = perRevisionInSlices(async (state, clock): Promise<Failing> => {
@@ -221,7 +255,8 @@ const failingMoves = perRevisionInSlices(async (state, clock): Promise<Failing> 
   const failures: Failing['failures'] = [];
   const isLeaving = (id: string): boolean => state.brokers.get(id)?.lifecycle !== 'live';
   await inSlices(state.assignments.list(), clock, (row) => {
-    for (const failure of row.failures ?? []) failures.push({ ...failure, from: row.leader });
+    for (const failure of row.failures ?? [])
+      failures.push({ ...failure, from: row.leader, isOfCopy: isAboutCopying(row, failure) });
     if (row.failedMoves < FAILING_MOVES) return;
     if (row.move === null && !row.replicas.some(isLeaving) && row.inSync.length === row.replicas.length)
       return;
@@ -241,7 +276,7 @@ function movesCheck({ count, worst, failures }: Failing, state: StateView, nowMs
     );
   }
   const counting = failures.filter(({ to, atMs }) => failureCounts(atMs, state.brokers.get(to), nowMs));
-  const { sources, shunned } = blame(counting);
+  const { sources, shunned } = blame(counting.filter(({ isOfCopy }) => isOfCopy));
   for (const id of sources)
     lines.push(`moves from ${id} failed at several brokers: check its log and its disk`);
   const barred = counting.filter(({ from, times }) => times >= MOST_TRIES && !sources.has(from));

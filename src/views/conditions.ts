@@ -7,6 +7,7 @@ import {
   fenceTimeoutOf,
   hasWorkerLabel,
   isServing,
+  lastFailedCopy,
   rowCause,
   shardOwnerOf,
   splitShard,
@@ -30,7 +31,7 @@ export interface ShardCondition {
    * not known.
    */
   readonly forMs: number | null;
-  /** The first line of what its handler has thrown, why it is parked or not confirmed, or why its appends are refused. */
+  /** The first line of what its handler has thrown, why its copy has failed, why it is parked or not confirmed, or why its appends are refused. */
   readonly error?: string;
 }
 
@@ -53,6 +54,8 @@ export class Conditions {
   readonly #absent: ReadonlyMap<string, Observations['absent'][number]>;
   readonly #waits: ReadonlyMap<string, number>;
   readonly #reported = new Map<string, Reported>();
+  /** The shards whose leader's copy loads. */
+  readonly #loading = new Set<string>();
   /** The owners that have more unserved shards than they have named. */
   readonly #partial = new Set<string>();
   readonly #owners = new Map<string, ShardOwner | null>();
@@ -63,6 +66,8 @@ export class Conditions {
     this.observed = observed;
     this.#absent = new Map(observed?.absent.map((each) => [each.broker, each]));
     this.#waits = new Map(observed?.waits);
+    for (const { shard, broker, state: copy } of observed?.copies ?? [])
+      if (copy === 'loading' && state.assignments.get(shard)?.leader === broker) this.#loading.add(shard);
     for (const { broker, unserved, isPartial } of observed?.reports ?? []) {
       if (isPartial) this.#partial.add(broker);
       for (const { cause, error, shards } of unserved)
@@ -81,6 +86,7 @@ export class Conditions {
    */
   *observedShards(): Iterable<string> {
     yield* this.#reported.keys();
+    yield* this.#loading;
     for (const broker of [...this.#absent.keys(), ...this.#partial]) yield* this.state.shardsOn(broker);
   }
 
@@ -111,6 +117,7 @@ export class Conditions {
       owner,
       lastWorkers: isRun ? undefined : this.#lastWorkersOf(resource),
       reported: reported?.cause ?? (this.#partial.has(leader) ? 'unreported' : undefined),
+      isLoading: this.#loading.has(shard),
       isOverdue: waitedMs !== undefined && waitedMs >= limitMs(),
       isStale: this.observed === null,
     });
@@ -123,6 +130,11 @@ export class Conditions {
         forMs: Math.max(0, nowMs - row.parked.atMs),
         error: parkedText(row.parked, nowMs),
       };
+    }
+    const failed = cause === 'copy_failed' && row ? lastFailedCopy(row) : undefined;
+    if (failed !== undefined) {
+      const forMs = Math.max(0, this.observed!.nowMs - failed.atMs);
+      return { condition: 'unserved', cause, forMs, ...(failed.error !== '' && { error: failed.error }) };
     }
     const ownError = cause === 'handler_fails' || cause === 'appends_stall' ? reported?.error : undefined;
     const error = cause === 'not_confirmed' ? comparison : ownError;

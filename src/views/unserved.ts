@@ -18,6 +18,7 @@ const PROBLEMS: Partial<Record<ShardCause, ShardProblem>> = {
   opening: 'opening',
   fenced: 'fenced',
   handler_fails: 'handler_failed',
+  copy_failed: 'see_condition',
   parked: 'see_condition',
 };
 

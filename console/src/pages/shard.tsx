@@ -147,10 +147,8 @@ function Place({ row, found }: { readonly row: Assignment; readonly found: Expla
                 cell: (id) =>
                   isLost(id) ? (
                     <Badge tone={id === row.leader ? 'bad' : 'warn'}>{brokers.get(id)?.lifecycle}</Badge>
-                  ) : row.inSync.includes(id) ? (
-                    <Badge tone="good">in sync</Badge>
                   ) : (
-                    <Badge tone="warn">out of sync</Badge>
+                    <CopyState row={row} found={found} broker={id} />
                   ),
               },
               ...(durable ? progressColumns(row, found) : []),
@@ -166,6 +164,37 @@ function Place({ row, found }: { readonly row: Assignment; readonly found: Expla
       )}
       {row.inSync.length < row.replicas.length && <ShardCatchUps shard={row.shard} />}
     </>
+  );
+}
+
+/** Shows what a running broker says about its copy, or else whether the copy is in sync. */
+function CopyState({
+  row,
+  found,
+  broker,
+}: {
+  readonly row: Assignment;
+  readonly found: Explained;
+  readonly broker: string;
+}): JSX.Element {
+  const failed = row.failedCopies?.find((copy) => copy.broker === broker);
+  if (failed !== undefined)
+    return (
+      <>
+        <Badge tone="bad">failed</Badge> {failed.error}
+      </>
+    );
+  const busy = found.copyStates?.find((copy) => copy.broker === broker);
+  if (busy !== undefined)
+    return (
+      <>
+        <Badge tone="warn">{busy.state}</Badge> {busy.done !== undefined && `${numberText(busy.done)} done`}
+      </>
+    );
+  return row.inSync.includes(broker) ? (
+    <Badge tone="good">in sync</Badge>
+  ) : (
+    <Badge tone="warn">out of sync</Badge>
   );
 }
 

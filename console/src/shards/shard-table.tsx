@@ -132,13 +132,21 @@ export function ShardTable(props: {
   );
 }
 
-function Followers({ row: { leader, replicas, inSync } }: { readonly row: Assignment }): JSX.Element {
+function Followers({
+  row: { leader, replicas, inSync, failedCopies },
+}: {
+  readonly row: Assignment;
+}): JSX.Element {
   return (
     <div class="row">
       {replicas
         .filter((id) => id !== leader)
         .map((id) =>
-          inSync.includes(id) ? (
+          failedCopies?.some(({ broker }) => broker === id) === true ? (
+            <Badge key={id} tone="bad">
+              {id} failed
+            </Badge>
+          ) : inSync.includes(id) ? (
             <span key={id}>{id}</span>
           ) : (
             <Badge key={id} tone="warn">

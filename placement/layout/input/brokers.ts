@@ -223,6 +223,10 @@ export class BrokerTable {
     return this.rows[b]!.damping === undefined ? this.zoneRank(b) : RANK.damped;
   }
 
+  isLateToConfirm(b: number): boolean {
+    return this.#circumstances.late?.has(this.id(b)) === true;
+  }
+
   /** Whether the broker is open, but ranks behind the others because it is late. */
   ranksLate(b: number): boolean {
     return this.rank[b]! >= RANK.late && this.rank[b] !== RANK.barred;

@@ -2,6 +2,7 @@ import {
   blame,
   COUNTS_FOR_MS,
   failureCounts,
+  isAboutCopying,
   MOST_TRIES,
   type Assignment,
   type FailedMove,
@@ -24,12 +25,13 @@ export class Failures {
     this.#nowMs = nowMs;
   }
 
-  add(s: number, { leader, failures = [] }: Assignment): void {
+  add(s: number, row: Assignment): void {
+    const { leader, failures = [] } = row;
     for (const { to, times, atMs } of failures) {
       const b = this.#brokers.find(to);
       if (b === undefined || !failureCounts(atMs, this.#brokers.rows[b], this.#nowMs)) continue;
       this.#times.set(s, (this.#times.get(s) ?? new Map<number, number>()).set(b, times));
-      this.#failed.push({ from: leader, to });
+      if (isAboutCopying(row, { to })) this.#failed.push({ from: leader, to });
       this.untilMs = Math.min(this.untilMs, atMs + COUNTS_FOR_MS);
     }
   }

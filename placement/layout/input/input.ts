@@ -1,6 +1,8 @@
 import {
+  hasFailed,
   hashText,
   lostAtMs,
+  preferLoaded,
   scoreOf,
   soundCopies,
   type Assignment,
@@ -28,7 +30,7 @@ export const LEADERLESS = 2;
 export const EMPTY = 3;
 
 /** The reports that affect a layout. */
-export type LateReports = Pick<Reports, 'unheard' | 'unconfirmed' | 'late'>;
+export type LateReports = Pick<Reports, 'unheard' | 'unconfirmed' | 'late' | 'loading'>;
 
 /** Pins the leader or the copies of a shard: a layout counts a pinned part, but does not move it. */
 export interface Pin {
@@ -131,13 +133,15 @@ export class LayoutInput {
   /** The steps that this layout has taken. All inputs that are made from this one share it. */
   readonly effort: Effort;
   private readonly shardHash: Int32Array;
+  private readonly loading: LateReports['loading'];
 
   constructor(
     snapshot: PlacementSnapshot,
-    { unheard, unconfirmed, late }: LateReports = { unheard: new Set(), unconfirmed: new Map() },
+    { unheard, unconfirmed, late, loading }: LateReports = { unheard: new Set(), unconfirmed: new Map() },
     { keepsLeaders = false, pins, asLarge = false, evenZones = false, mostSteps }: LayoutLocks = {},
   ) {
     this.snapshot = snapshot;
+    this.loading = loading;
     this.keepsLeaders = keepsLeaders;
     this.evenZones = evenZones;
     this.asLarge = asLarge;
@@ -359,19 +363,20 @@ export class LayoutInput {
 
   /**
    * Returns the brokers that may be promoted: among the heard brokers with a copy in sync, those of the
-   * lowest rank.
+   * lowest rank. A failed copy is never among them, and one that loads only if all do.
    */
   #ableToLead(s: number, row: Assignment): number[] {
     const { leader, move } = row;
-    const others = soundCopies(row)
-      .filter((id) => id !== leader)
-      .map((id) => this.brokers.indexOf(id));
-    const heard = others.filter((b) => this.heard[b] === 1);
+    const able = soundCopies(row).filter((id) => id !== leader && this.heard[this.brokers.indexOf(id)] === 1);
+    const heard = able.map((id) => this.brokers.indexOf(id));
     const live = heard.filter((b) => this.brokers.live[b] === 1);
     // The lost leader of a fenced shard may have drained already. The walk then cuts over to the move's
     // destination, so the layout must choose the same broker.
     const fenced = live.filter((b) => move?.step === 'fenced' && this.brokers.id(b) === move.to);
-    return fenced.length > 0 ? fenced : this.pool(s).best(heard);
+    if (fenced.length > 0) return fenced;
+    return this.pool(s).best(
+      preferLoaded(able, this.loading?.get(row.shard)).map((id) => this.brokers.indexOf(id)),
+    );
   }
 
   #finishes(s: number, move: Move, isLed: boolean, able: readonly number[]): boolean {
@@ -379,7 +384,11 @@ export class LayoutInput {
     const to = brokers.indexOf(move.to);
     if (brokers.live[to] === 0) return false;
     if (move.role === 'leader') return isLed && (move.step === 'fenced' || brokers.rank[to]! < RANK.barred);
-    const isBack = move.reason === 'restore' && brokers.live[brokers.find(move.from ?? '') ?? NONE] === 1;
+    const from = move.from ?? '';
+    const isBack =
+      move.reason === 'restore' &&
+      brokers.live[brokers.find(from) ?? NONE] === 1 &&
+      !hasFailed(this.shards.rows[s]!, from);
     return !isBack && (isLed || this.#apartFrom(move, able).length > 0);
   }
 

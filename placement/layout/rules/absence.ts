@@ -3,6 +3,7 @@
 // Example: b1 and b2 share 8 shards, and b3 leads 4 others. While b1 is away, b2 leads all 8. Leading 6 each
 // would take two copies to b3, and those copies would be wasted once b1 is back.
 import {
+  hasWorkerLabel,
   isTemporarilyAbsent,
   type AimRow,
   type Objective,
@@ -25,6 +26,8 @@ function absentBrokers(cluster: LayoutInput): number[] {
     const row = brokers.rows[b]!;
     if (row.drain || (brokers.live[b] === 0 && awaited[b] === 0)) return false;
     if (isTemporarilyAbsent(row) || row.shutdown !== undefined) return true;
+    // A broker that was late to confirm leads nothing for a while, and then needs its copies to lead again.
+    if (brokers.isLateToConfirm(b) && !hasWorkerLabel(row.labels)) return true;
     if (catchingUp[b] === 1) return preferredLeaders.has(b) || snapshot.layout?.sparesCopies !== undefined;
     return awaited[b] === 1 && (preferredLeaders.has(b) || zones.has(row.zone));
   });

@@ -3,6 +3,8 @@
 // and the third is listed as `no_room`.
 import {
   computeArrivals,
+  hasFailed,
+  soundCopies,
   type Arrivals,
   type Resource,
   type PlacementSnapshot,
@@ -222,7 +224,9 @@ function admitEphemeral(cluster: LayoutInput, s: number, heard: readonly number[
 
 function listUnavailable(cluster: LayoutInput, s: number, waits: WaitList): void {
   const { brokers } = cluster;
-  const { leader, inSync, replicas } = cluster.shards.rows[s]!;
+  const row = cluster.shards.rows[s]!;
+  const { leader, replicas } = row;
+  const inSync = soundCopies(row);
   const named = (ids: readonly string[]): string =>
     ids.map((id) => `${id} (${brokers.lifecycle(brokers.indexOf(id))})`).join(', ');
   const unheard = inSync.filter((id) => brokers.serving[brokers.indexOf(id)] === 1);
@@ -230,13 +234,15 @@ function listUnavailable(cluster: LayoutInput, s: number, waits: WaitList): void
     const detail = `${named([leader])} led it; ${unheard.join(', ')} could lead but was not heard within its lease: it is ${SOON}`;
     return waits.add('waiting', s, 'copies_unheard', detail);
   }
-  const behind = replicas.filter((id) => !inSync.includes(id));
+  const failed = replicas.filter((id) => hasFailed(row, id));
+  const behind = replicas.filter((id) => !inSync.includes(id) && !failed.includes(id));
   const parts = [
+    ...failed.map((id) => `the copy on ${id} has failed`),
     `${named(inSync) || 'no copy'} ${inSync.length > 1 ? 'have' : 'has'} all records`,
     ...(behind.length > 0 ? [`${named(behind)} may be behind`] : []),
     'it waits for a complete copy, or for an operator to adopt another (`evenkeel shard adopt`) or abandon the shard',
     // A restore leaves no copy in sync until the brokers have shown their disks.
-    ...(inSync.length === 0
+    ...(row.inSync.length === 0
       ? ['after a restore, first wait for the brokers that `evenkeel cluster health` names']
       : []),
   ];

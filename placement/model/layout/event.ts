@@ -1,6 +1,7 @@
 import { versionOf } from '../features.ts';
 import type { Assignment } from '../shard/assignment.ts';
 import { isServing, MODES, type Broker } from '../broker/broker.ts';
+import { failureOf } from '../shard/copy-facts.ts';
 import { MOST_TRIES } from '../shard/failures.ts';
 import type { FieldTable, RowOf } from '../fields/field.ts';
 import { isRestricted } from '../shard/home.ts';
@@ -231,6 +232,9 @@ export function stepEvent(
     if (times < MOST_TRIES && canRepeat) return { event: 'move_failed', shard };
   }
   const dropped = after.move?.drops ?? before.replicas.find((id) => !after.replicas.includes(id)) ?? null;
+  // No layout plans the replacement of a failed copy, so the current one may still aim at that copy.
+  if (step === 'join' && after.move?.reason === 'restore' && failureOf(before, dropped ?? ''))
+    return { event: 'aim_missed', shard };
   // A surplus copy that is out of sync is dropped whatever zones and balance say. Its broker may now be the
   // best place for a new copy, so plan again.
   if (step === 'drop' && !before.inSync.includes(dropped ?? '')) return { event: 'in_sync_changed', shard };

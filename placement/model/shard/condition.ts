@@ -3,7 +3,7 @@
 import { isServing, type Broker } from '../broker/broker.ts';
 import { hasDeparted } from '../broker/shutdown.ts';
 import { hasWorkerLabel, namedResources } from '../broker/workers.ts';
-import type { Assignment } from './assignment.ts';
+import type { Assignment, FailedCopy } from './assignment.ts';
 import { isFailing } from './failing.ts';
 
 /** The conditions in which a client can find a shard. */
@@ -22,6 +22,7 @@ export type Condition = (typeof CONDITIONS)[number];
 export const SHARD_CAUSES = {
   opening: { condition: 'starting', says: 'its owner has not confirmed it yet' },
   activating: { condition: 'starting', says: 'its owner is still in onActivate' },
+  loading: { condition: 'starting', says: 'its owner is loading its copy' },
   fenced: { condition: 'handing_over', says: 'its owner has stopped for a hand-over' },
   too_few_in_sync: { condition: 'refusing_appends', says: 'fewer copies are in sync than minInSync' },
   appends_stall: { condition: 'refusing_appends', says: 'its appends wait for a disk or for a copy' },
@@ -39,6 +40,8 @@ export const SHARD_CAUSES = {
   not_confirmed: { condition: 'unserved', says: 'its owner does not confirm it' },
   not_drained: { condition: 'unserved', says: 'its owner does not finish the hand-over' },
   slow_activation: { condition: 'unserved', says: 'its onActivate does not return' },
+  slow_load: { condition: 'unserved', says: 'its owner is still loading its copy' },
+  copy_failed: { condition: 'unserved', says: 'its last available copy in sync has failed' },
   handler_fails: { condition: 'unserved', says: 'its handler fails' },
   parked: { condition: 'unserved', says: 'it is parked' },
   scaled_to_zero: { condition: 'unwanted', says: 'its resource has no workers, and none has crashed' },
@@ -87,6 +90,8 @@ export interface ShardFacts {
    */
   readonly lastWorkers?: 'crashed' | 'stopped' | undefined;
   readonly reported?: ReportedCause | 'unreported' | undefined;
+  /** Whether the owner says that its copy is loading. */
+  readonly isLoading?: boolean;
   /** Whether the shard has been starting or handing over for longer than that should take. */
   readonly isOverdue?: boolean;
   /** Whether the other facts may be out of date. */
@@ -97,6 +102,7 @@ const WHEN_OVERDUE: Partial<Record<ShardCause, ShardCause>> = {
   opening: 'not_confirmed',
   fenced: 'not_drained',
   activating: 'slow_activation',
+  loading: 'slow_load',
 };
 
 /** Returns why a shard is not simply served, or `null` if it is. */
@@ -104,7 +110,7 @@ export function diagnoseShard(facts: ShardFacts): ShardCause | null {
   if (facts.isStale === true) return 'no_quorum';
   if (facts.lastWorkers === 'stopped') return 'scaled_to_zero';
   if (facts.ofRow === 'parked') return 'parked';
-  const cause = ownerCause(facts) ?? facts.ofRow ?? facts.reported ?? null;
+  const cause = ownerCause(facts) ?? loadCause(facts) ?? facts.ofRow ?? facts.reported ?? null;
   if (cause === null) return null;
   if (facts.lastWorkers === 'crashed' && cause !== 'owner_cut_off') return 'no_worker';
   return (facts.isOverdue === true ? WHEN_OVERDUE[cause] : undefined) ?? cause;
@@ -125,15 +131,29 @@ export function isWorthTrying(cause: ShardCause | null): boolean {
 
 /** Returns why the shard is not simply served, judging by its row alone, or `null`. */
 export function rowCause(
-  row: Pick<Assignment, 'leader' | 'inSync' | 'state' | 'epoch' | 'failed' | 'parked'> | undefined,
+  row:
+    | Pick<Assignment, 'leader' | 'inSync' | 'state' | 'epoch' | 'failed' | 'parked' | 'failedCopies'>
+    | undefined,
   minInSync = 1,
 ): ShardCause | null {
   if (row === undefined) return 'not_placed';
   if (row.parked !== undefined) return 'parked';
+  if (row.failedCopies !== undefined && lastFailedCopy(row) !== undefined) return 'copy_failed';
   if (!row.inSync.includes(row.leader)) return 'owner_lacks_records';
   if (row.state !== 'active') return row.state === 'assigning' ? 'opening' : 'fenced';
   if (isFailing(row)) return 'handler_fails';
   return row.inSync.length < minInSync ? 'too_few_in_sync' : null;
+}
+
+/**
+ * Returns the failed copy in sync that keeps a shard from being served, if there is one. A failed leader stays in sync only
+ * while no other copy can take over.
+ */
+export function lastFailedCopy(
+  row: Pick<Assignment, 'leader' | 'inSync' | 'failedCopies'>,
+): FailedCopy | undefined {
+  const failed = row.failedCopies?.filter(({ broker }) => row.inSync.includes(broker)) ?? [];
+  return failed.length === row.inSync.length ? failed[0] : failed.find(({ broker }) => broker === row.leader);
 }
 
 /** Returns what a broker's row tells about that broker as the owner of a shard. */
@@ -145,6 +165,13 @@ export function shardOwnerOf(broker: Broker): ShardOwner {
       ? new Set(namedResources(labels).map(({ resource }) => resource))
       : null,
   };
+}
+
+function loadCause({ isLoading, ofRow }: ShardFacts): ShardCause | null {
+  if (isLoading !== true) return null;
+  if (ofRow === 'opening') return 'loading';
+  // An owner that loads after it has confirmed the shard has stopped serving it.
+  return ofRow === null || ofRow === 'too_few_in_sync' ? 'slow_load' : null;
 }
 
 function ownerCause({ resource, isExclusive, ofRow, owner }: ShardFacts): ShardCause | null {

@@ -62,3 +62,12 @@ export function withCopyAddress<Row extends Assignment>(
 export function addressOf({ copyAddresses }: CopyFacts, broker: string): string | undefined {
   return copyAddresses?.find((each) => each.broker === broker)?.address;
 }
+
+/** Returns those of the brokers whose copies do not load. If all load, it returns them all. */
+export function preferLoaded(
+  brokers: readonly string[],
+  loading: readonly string[] | undefined,
+): readonly string[] {
+  const loaded = loading === undefined ? brokers : brokers.filter((id) => !loading.includes(id));
+  return loaded.length > 0 ? loaded : brokers;
+}

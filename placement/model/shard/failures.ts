@@ -1,4 +1,4 @@
-import { MAX_FAILURES, type Failure } from './assignment.ts';
+import { MAX_FAILURES, type Assignment, type Failure } from './assignment.ts';
 import type { Broker } from '../broker/broker.ts';
 
 /**
@@ -34,6 +34,14 @@ export function failureCounts(
 
 /** A shard whose move failed: its leader, which sends the records, and the destination. */
 export type FailedMove = Readonly<Record<'from' | 'to', string>>;
+
+/**
+ * Whether a failure may show that a broker cannot take copies. It does not if the broker has the shard in sync, as after a
+ * late confirmation.
+ */
+export function isAboutCopying({ inSync }: Pick<Assignment, 'inSync'>, { to }: Pick<Failure, 'to'>): boolean {
+  return !inSync.includes(to);
+}
 
 /**
  * Decides which end of each failed move is at fault. The leader is at fault if it has failed with more

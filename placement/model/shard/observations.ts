@@ -1,4 +1,5 @@
 import type { ReportedCause } from './condition.ts';
+import type { CopyState } from './copy-facts.ts';
 
 /**
  * What only the Raft leader knows about the conditions of shards. Each `[string, number]` pair is a shard
@@ -27,6 +28,8 @@ export interface Observations {
   }[];
   /** The shards whose rows say that they are not served, the oldest first. */
   readonly waits: readonly (readonly [string, number])[];
+  /** The copies that load or copy, by the word of their brokers. It is absent if there are none. */
+  readonly copies?: readonly ObservedCopy[];
   /**
    * How each worker's requests have fared. It is absent if the Raft leader counts no requests, or was asked
    * about a single shard.
@@ -36,6 +39,14 @@ export interface Observations {
   readonly keyLoads?: readonly WorkerKeyLoads[];
   /** The workers that keep shards because they cannot save their keys. */
   readonly stuckSaves?: readonly StuckSaves[];
+}
+
+/** A copy in the state that its broker has last reported. */
+export interface ObservedCopy {
+  readonly shard: string;
+  readonly broker: string;
+  readonly state: CopyState;
+  readonly done?: number;
 }
 
 /** The shards of one resource that a worker cannot save. `shard` and `key` are examples, the key in quotes. */

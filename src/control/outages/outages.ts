@@ -1,5 +1,5 @@
-import type { Reports } from '../../../placement/model/index.ts';
-import type { BrokerRow, Change, Served, StateView } from '../../state/index.ts';
+import { isServing, soundCopies, type Reports } from '../../../placement/model/index.ts';
+import type { AssignmentRow, BrokerRow, Change, Served, StateView } from '../../state/index.ts';
 import type { Leases } from '../leases/leases.ts';
 import { silenceUntilFreeMs } from '../leases/timings.ts';
 import type { ControlOptions } from '../options.ts';
@@ -103,7 +103,23 @@ export class Outages {
    */
   overdue(): Map<string, Served> {
     const limitMs = this.#term.leases.liveness.patience * this.#state.policy.fenceTimeoutMs;
-    return this.unserved.unconfirmed(limitMs + (this.backlog.clearForMs < limitMs ? MOST_BACKLOG_MS : 0));
+    const backlogMs = this.backlog.clearForMs < limitMs ? MOST_BACKLOG_MS : 0;
+    return this.unserved.unconfirmed(limitMs + backlogMs, (row) => this.#waitsForLoad(row));
+  }
+
+  /** Returns those of the overdue shards for which the leader is to blame. A copy that loads is nobody's fault. */
+  blamed(overdue: ReadonlyMap<string, Served>): string[] {
+    const { copies } = this.#term.reports;
+    return [...overdue.keys()].filter(
+      (shard) => !copies.isLoading(shard, this.#state.assignments.get(shard)?.leader ?? ''),
+    );
+  }
+
+  /** Whether the leader's copy loads, and no other copy could serve sooner. */
+  #waitsForLoad(row: AssignmentRow): boolean {
+    const loads = (id: string): boolean => this.#term.reports.copies.isLoading(row.shard, id);
+    const isReady = (id: string): boolean => isServing(this.#state.brokers.get(id)) && !loads(id);
+    return loads(row.leader) && !soundCopies(row).some(isReady);
   }
 
   /**
@@ -120,11 +136,14 @@ export class Outages {
     );
   }
 
-  forPlanner(nowMs: number): Pick<Reports, 'unconfirmed' | 'late' | 'awaitedUntilMs' | 'backsOffUntilMs'> {
+  forPlanner(
+    nowMs: number,
+  ): Pick<Reports, 'unconfirmed' | 'late' | 'loading' | 'awaitedUntilMs' | 'backsOffUntilMs'> {
     const unconfirmed = this.overdue();
     return {
       unconfirmed,
-      late: this.unresponsive.late(unconfirmed.keys(), nowMs),
+      late: this.unresponsive.late(this.blamed(unconfirmed), nowMs),
+      loading: this.#term.reports.copies.loading(),
       awaitedUntilMs: new Map(this.returns.awaited(this.#state, nowMs)),
       backsOffUntilMs: this.#crashWaits.at(nowMs),
     };

@@ -2,6 +2,7 @@ import {
   awaitedCopies,
   isServing,
   rowCause,
+  soundCopies,
   splitShard,
   type ShardCause,
 } from '../../../placement/model/index.ts';
@@ -107,7 +108,11 @@ export class UnservedShards {
     const known = this.#all.get(shard);
     const nowMs = this.#nowMs();
     const isAsked =
-      state === 'assigning' && !waitsForDisks(row) && cause !== 'parked' && !this.#mayAwaitCopies(row);
+      state === 'assigning' &&
+      !waitsForDisks(row) &&
+      cause !== 'parked' &&
+      cause !== 'copy_failed' &&
+      !this.#mayAwaitCopies(row);
     if (!isAsked || (known?.epoch !== epoch && !restarted)) this.#askedAtMs.delete(shard);
     if (isAsked && !this.#askedAtMs.has(shard)) this.#askedAtMs.set(shard, nowMs);
     const same = known?.cause === cause ? known : undefined;
@@ -163,14 +168,16 @@ export class UnservedShards {
   /**
    * Returns the shards that have waited at least `limitMs` for their leader to confirm, each with whether it
    * was ever served.
+   *
+   * @param waits - whether a shard should go on waiting for its leader all the same
    */
-  unconfirmed(limitMs: number): Map<string, Served> {
+  unconfirmed(limitMs: number, waits: (row: AssignmentRow) => boolean = () => false): Map<string, Served> {
     const found = new Map<string, Served>();
     const latestMs = this.#nowMs() - limitMs;
     for (const [shard, askedAtMs] of this.#askedAtMs) {
       if (askedAtMs > latestMs || found.size >= MAX_UNCONFIRMED) break;
       const row = this.#state.assignments.get(shard);
-      if (row?.state === 'assigning') found.set(shard, row.served);
+      if (row?.state === 'assigning' && !waits(row)) found.set(shard, row.served);
     }
     return found;
   }
@@ -206,7 +213,10 @@ export function isDurable({ resources }: StateView, shard: string): boolean {
 }
 
 /** Whether nobody serves the shard at this epoch, although a copy in sync is up. */
-export function isVacant({ brokers }: StateView, { state, leader, inSync }: AssignmentRow): boolean {
+export function isVacant({ brokers }: StateView, row: AssignmentRow): boolean {
+  const { state, leader, inSync } = row;
   const serves = (id: string): boolean => isServing(brokers.get(id));
-  return (state === 'draining' || !serves(leader) || !inSync.includes(leader)) && inSync.some(serves);
+  return (
+    (state === 'draining' || !serves(leader) || !inSync.includes(leader)) && soundCopies(row).some(serves)
+  );
 }

@@ -1,4 +1,10 @@
-import { hasWorkerLabel, splitShard, type Move } from '../../../placement/model/index.ts';
+import {
+  hasWorkerLabel,
+  isServing,
+  splitShard,
+  type Move,
+  type ObservedCopy,
+} from '../../../placement/model/index.ts';
 import type { HeartbeatParams } from '../../node/index.ts';
 import type { CopyStateMessage } from '../../protocol/index.ts';
 import { assignmentWithId, type AssignmentRow, type StateView } from '../../state/index.ts';
@@ -93,9 +99,23 @@ export class CopyStates {
   /** Returns the brokers whose copies load, by shard key. */
   loading(): Map<string, string[]> {
     const found = new Map<string, string[]>();
-    for (const broker of this.#reports.keys())
-      for (const [shard, { state }] of this.of(broker))
-        if (state === 'loading') found.set(shard, [...(found.get(shard) ?? []), broker]);
+    for (const { shard, broker, state } of this.listBusy())
+      if (state === 'loading') found.set(shard, [...(found.get(shard) ?? []), broker]);
+    return found;
+  }
+
+  /** Lists the copies on serving brokers that load or copy: all, or those of one shard. */
+  listBusy(only?: string): ObservedCopy[] {
+    const { assignments, brokers } = this.#state;
+    const found: ObservedCopy[] = [];
+    for (const broker of this.#reports.keys()) {
+      if (!isServing(brokers.get(broker))) continue;
+      for (const [shard, { state, done }] of this.of(broker)) {
+        if (state === 'failed' || shard !== (only ?? shard)) continue;
+        if (assignments.get(shard)?.replicas.includes(broker) === true)
+          found.push({ shard, broker, state, ...(done !== undefined && { done }) });
+      }
+    }
     return found;
   }
 

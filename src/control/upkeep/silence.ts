@@ -37,8 +37,8 @@ export class SilenceWatch {
     }
     unawaited(this.#leaderTerm.outages.failover.tick(overdue));
     this.#placeAgain([...overdue].flatMap(([shard, served]) => (served === 'never' ? shard : [])));
-    for (const suspect of this.#leaderTerm.outages.unresponsive.takeDue(overdue.keys(), nowMs))
-      this.#evict(suspect);
+    const blamed = this.#leaderTerm.outages.blamed(overdue);
+    for (const suspect of this.#leaderTerm.outages.unresponsive.takeDue(blamed, nowMs)) this.#evict(suspect);
   }
 
   #evict(suspect: Suspect): void {

@@ -63,9 +63,17 @@ export function shownText({ assignment, decision, condition, catchUps = [] }: Sh
       : `${decision.step} (${decision.reason}, ${decision.rule}) at revision ${decision.revision}: ${decision.detail}`;
   const seen = condition === undefined ? [] : [`it is ${conditionText(condition)}`];
   const behind = catchUps.map((copy) => `the copy on ${copy.broker}: ${catchUpText(copy)}`);
-  return [table(COLUMNS, [{ ...assignment, found: condition }], true), '', ...seen, ...behind, why].join(
-    '\n',
+  const failed = (assignment.failedCopies ?? []).map(
+    ({ broker, error }) => `the copy on ${broker} has failed${error === '' ? '' : `: ${error}`}`,
   );
+  return [
+    table(COLUMNS, [{ ...assignment, found: condition }], true),
+    '',
+    ...seen,
+    ...failed,
+    ...behind,
+    why,
+  ].join('\n');
 }
 
 /** Returns how far each copy is that is not in sync yet. */
@@ -122,6 +130,10 @@ export function explainedText(explained: AdminResult<'shard.explain'>): string {
   return [
     now,
     ...place,
+    ...(explained.copyStates ?? []).map(
+      ({ broker, state, done }) =>
+        `the copy on ${broker} is ${state}${done === undefined ? '' : ` (${done} done)`}`,
+    ),
     ...progressText(explained),
     ...(rest.length === 0 ? ['next pass: nothing'] : rest),
     ...(history.length === 0 ? [] : ['', historyTable(history)]),

@@ -5,6 +5,7 @@ import {
   compareShards,
   compareStrings,
   shardKey,
+  COPY_STATES,
   splitShard,
   tooFewInSync,
   type Assignment,
@@ -372,6 +373,16 @@ const explain = defineRead({
       .describe(
         'while no copy in sync serves: the records of the other copies, as their brokers report them',
       ),
+    copyStates: z
+      .array(
+        z.object({
+          broker: z.string().describe('the broker that has the copy'),
+          state: z.enum(COPY_STATES).describe('what that broker has last reported'),
+          done: counterSchema.optional().describe('how much is done, in a unit of the broker'),
+        }),
+      )
+      .optional()
+      .describe('the copies that load or copy, if there are any. Failed copies are in `assignment`'),
     next: z
       .array(stepSchema.pick({ step: true, role: true, from: true, to: true, reason: true, why: true }))
       .describe('the steps that the next pass would write for it'),
@@ -389,8 +400,10 @@ const explain = defineRead({
     const { brokers } = context.node.state;
     const holders = (explained.assignment?.replicas ?? []).flatMap((id) => brokers.get(id) ?? []);
     const place = [...explained.place, ...holders.flatMap((row) => modeLines(row, nowMs))];
+    const copyStates = known.observed?.copies?.map(({ shard: _shard, ...copy }) => copy);
     return {
       ...explained,
+      ...(copyStates && { copyStates }),
       condition: known.of(shard),
       offsets: withAge(explained.offsets, nowMs),
       place,
