@@ -35,13 +35,16 @@ const EXPORTS = {
       ActiveShard AdminAnswer AdminArguments AdminClientOptions AdminMethod AdminParams AdminResult
       AppendOptions Appended Attempt Awaitable Broker BrokerAnswers BrokerClientHandlers BrokerClientOptions
       BrokerLog BrokerOptions BrokerStorage BrokerView CertificateMessage Clock CloseOptions Closed
-      ConnectionOptions CopyReportMessage DiskHealth DiskSpace DroppedLog EpochStarts ErrorCode ExitOptions
+      ConnectionOptions CopyAddress CopyAddressMessage CopyReportMessage CopyState CopyStatus DiscardMessage
+      DiskHealth DiskSpace DroppedLog EpochStarts ErrorCode ExitOptions FailedCopy
       FoundLog HandleOptions HistoryPosition IncomingShard Inventory InventoryResource KeyCall KeyShard
-      KeyedState Lifecycle LoadReportMessage LocalCopy LogId LogStorage Net NewShard NoteName OwnedShard
+      KeptMessage KeyedState Lifecycle LinksMessage LoadReportMessage LocalCopy LogId LogStorage Move
+      Net NewShard NoteName OwnedShard
       Owner Random ReadResult Registration RequestCountsMessage RequestKey RequestRoute RequestShard
       ResourceOptions Router RouterOptions RunOptions RunningCheck SendOptions ServeOptions ServedShard
       ShardReportMessage ShardResult StateByKeyOptions StorageCheck StorageCheckOptions StoreCount
-      StoredRecord Target Timer TokenSource UpgradeOptions ViewUpdate WatchedAssignment WatchedBroker Work
+      StoredRecord Target Timer TokenSource UnservedShard UpgradeOptions
+      ViewUpdate WatchedAssignment WatchedBroker Work
       Worker WorkerEvent WorkerMetric WorkerOptions WorkerState`,
   },
   './postgres': {

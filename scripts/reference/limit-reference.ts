@@ -27,6 +27,7 @@ import {
 } from '../../src/platform/net/limits/socket-shares.ts';
 import { MAX_PIPELINED } from '../../src/platform/net/ws-listen.ts';
 import { MAX_RPC_MESSAGE_BYTES } from '../../src/protocol/admin.ts';
+import { MAX_COPY_ADDRESS_BYTES, MAX_COPY_STATES } from '../../src/protocol/limits.ts';
 import { MAX_BROKER_PUSH_BYTES, MAX_BROKER_REQUEST_BYTES } from '../../src/protocol/messages.ts';
 import { EARLIER, LATEST } from '../../src/state/tables/history.ts';
 import { MAX_SESSIONS, MAX_SESSION_BYTES, SESSION_WINDOW } from '../../src/state/tables/sessions.ts';
@@ -130,6 +131,8 @@ export const LIMITS: Readonly<Record<string, readonly Limit[]>> = {
     ['unanswered requests of a connection', MAX_REQUESTS_IN_FLIGHT, '`overloaded`'],
     ['unanswered heartbeats of a connection', MAX_HEARTBEATS_IN_FLIGHT, '`overloaded`'],
     ['watches of a connection', MAX_WATCHES, '`limit_exceeded`'],
+    ['`copyStates` of a heartbeat', MAX_COPY_STATES, '`invalid_argument`'],
+    ['bytes in the address of a copy', MAX_COPY_ADDRESS_BYTES, '`invalid_argument`'],
   ],
   history: [
     [
