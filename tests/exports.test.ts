@@ -37,8 +37,8 @@ const EXPORTS = {
       BrokerLog BrokerOptions BrokerStorage BrokerView CertificateMessage Clock CloseOptions Closed
       ConnectionOptions CopyAddress CopyAddressMessage CopyReportMessage CopyState CopyStatus DiscardMessage
       DiskHealth DiskSpace DroppedLog EpochStarts ErrorCode ExitOptions FailedCopy
-      FoundLog HandleOptions HistoryPosition IncomingShard Inventory InventoryResource KeyCall KeyShard
-      KeptMessage KeyedState Lifecycle LinksMessage LoadReportMessage LocalCopy LogId LogStorage Move
+      FoundLog HandleOptions HistoryPosition IncomingShard Inventory InventoryResource KeptMessage KeyCall
+      KeyShard KeyedState Lifecycle LinksMessage LoadReportMessage LocalCopy LogId LogStorage Move
       Net NewShard NoteName OwnedShard
       Owner Random ReadResult Registration RequestCountsMessage RequestKey RequestRoute RequestShard
       ResourceOptions Router RouterOptions RunOptions RunningCheck SendOptions ServeOptions ServedShard

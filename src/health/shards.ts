@@ -2,9 +2,9 @@ import type { Clock } from '../platform/clock.ts';
 import {
   blame,
   compareStrings,
+  countsForBlame,
   failureCounts,
   hasWorkerLabel,
-  isAboutCopying,
   isServing,
   MOST_TRIES,
   replacedAtMs,
@@ -246,7 +246,7 @@ interface Failing {
   /** Shards that still have a move to make and whose moves have failed several times in a row. */
   readonly count: number;
   readonly worst: AssignmentRow | null;
-  readonly failures: (Failure & { readonly from: string; readonly isOfCopy: boolean })[];
+  readonly failures: (Failure & { readonly from: string; readonly blames: boolean })[];
 }
 
 const failingMoves = perRevisionInSlices(async (state, clock): Promise<Failing> => {
@@ -256,7 +256,7 @@ const failingMoves = perRevisionInSlices(async (state, clock): Promise<Failing> 
   const isLeaving = (id: string): boolean => state.brokers.get(id)?.lifecycle !== 'live';
   await inSlices(state.assignments.list(), clock, (row) => {
     for (const failure of row.failures ?? [])
-      failures.push({ ...failure, from: row.leader, isOfCopy: isAboutCopying(row, failure) });
+      failures.push({ ...failure, from: row.leader, blames: countsForBlame(row, failure) });
     if (row.failedMoves < FAILING_MOVES) return;
     if (row.move === null && !row.replicas.some(isLeaving) && row.inSync.length === row.replicas.length)
       return;
@@ -276,7 +276,7 @@ function movesCheck({ count, worst, failures }: Failing, state: StateView, nowMs
     );
   }
   const counting = failures.filter(({ to, atMs }) => failureCounts(atMs, state.brokers.get(to), nowMs));
-  const { sources, shunned } = blame(counting.filter(({ isOfCopy }) => isOfCopy));
+  const { sources, shunned } = blame(counting.filter(({ blames }) => blames));
   for (const id of sources)
     lines.push(`moves from ${id} failed at several brokers: check its log and its disk`);
   const barred = counting.filter(({ from, times }) => times >= MOST_TRIES && !sources.has(from));

@@ -1,8 +1,8 @@
 import {
   blame,
   COUNTS_FOR_MS,
+  countsForBlame,
   failureCounts,
-  isAboutCopying,
   MOST_TRIES,
   type Assignment,
   type FailedMove,
@@ -31,7 +31,7 @@ export class Failures {
       const b = this.#brokers.find(to);
       if (b === undefined || !failureCounts(atMs, this.#brokers.rows[b], this.#nowMs)) continue;
       this.#times.set(s, (this.#times.get(s) ?? new Map<number, number>()).set(b, times));
-      if (isAboutCopying(row, { to })) this.#failed.push({ from: leader, to });
+      if (countsForBlame(row, { to, times })) this.#failed.push({ from: leader, to });
       this.untilMs = Math.min(this.untilMs, atMs + COUNTS_FOR_MS);
     }
   }

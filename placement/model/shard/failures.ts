@@ -36,11 +36,14 @@ export function failureCounts(
 export type FailedMove = Readonly<Record<'from' | 'to', string>>;
 
 /**
- * Whether a failure may show that a broker cannot take copies. It does not if the broker has the shard in sync, as after a
- * late confirmation.
+ * Whether a failure counts against a whole broker. A single one does not if the broker has the shard in sync, as after a
+ * late confirmation, since nothing is wrong with its copying.
  */
-export function isAboutCopying({ inSync }: Pick<Assignment, 'inSync'>, { to }: Pick<Failure, 'to'>): boolean {
-  return !inSync.includes(to);
+export function countsForBlame(
+  { inSync }: Pick<Assignment, 'inSync'>,
+  { to, times }: Omit<Failure, 'atMs'>,
+): boolean {
+  return times >= MOST_TRIES || !inSync.includes(to);
 }
 
 /**

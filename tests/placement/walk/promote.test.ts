@@ -84,7 +84,7 @@ it.each<[string, Scene, object]>([
   [
     'keeps the shard from a leader that hangs',
     { brokers: {}, facts: { nowMs: 7 } },
-    { next: { inSync: ['b1', 'b2'], failedMoves: 1, failures: [{ to: 'b1', times: 2, atMs: 7 }] } },
+    { next: { inSync: ['b1', 'b2'], failedMoves: 1, failures: [{ to: 'b1', times: 1, atMs: 7 }] } },
   ],
   [
     'lets a copy between two others go on',

@@ -73,6 +73,7 @@ describe('a leader term', () => {
       backsOffUntilMs: new Map(),
       cannotLoad: new Map(),
       confirmsReads: new Set(),
+      loading: new Map(),
       mayLeave: new Set(),
       suspects: new Map(),
       patience: 1,

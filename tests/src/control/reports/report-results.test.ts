@@ -56,7 +56,8 @@ describe.each([
     const resultOf = (shard: string): string => (shard === keys[500] ? 'stale' : 'accepted');
     l.onPropose = (command) => resultsOf(command, resultOf);
     const { results } = await sends(keys.map((shard) => said(shard)));
-    expect(results).toEqual(keys.map((shard) => ({ shard, result: resultOf(shard) })));
+    expect(results.at(-1)?.detail).toBe('it is stale');
+    expect(results).toMatchObject(keys.map((shard) => ({ shard, result: resultOf(shard) })));
     expect(l.commands(type).map(({ shards }) => shards.length)).toEqual([500, 1]);
   });
 
