@@ -24,8 +24,8 @@ export function readCopyStates(state: StateView, params: HeartbeatParams): Repor
     return NO_COPIES;
   const ownRow = (id: string): AssignmentRow | undefined => {
     const row = assignmentWithId(state, id);
-    const isDurable = row && state.resources.get(splitShard(row.shard).resource)?.durable;
-    return isDurable === true && row?.replicas.includes(broker) === true ? row : undefined;
+    if (row?.replicas.includes(broker) !== true) return undefined;
+    return state.resources.get(splitShard(row.shard).resource)?.durable === true ? row : undefined;
   };
   const copies = new Map<string, Omit<CopyStateMessage, 'shard'>>();
   for (const { cause, error = '', shards } of unserved) {
