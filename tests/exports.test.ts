@@ -35,15 +35,16 @@ const EXPORTS = {
       ActiveShard AdminAnswer AdminArguments AdminClientOptions AdminMethod AdminParams AdminResult
       AppendOptions Appended Attempt Awaitable Broker BrokerAnswers BrokerClientHandlers BrokerClientOptions
       BrokerLog BrokerOptions BrokerStorage BrokerView CertificateMessage Clock CloseOptions Closed
-      ConnectionOptions CopiesOptions Copy CopyReportMessage DiskHealth DiskSpace DroppedLog EpochStarts
-      ErrorCode ExitOptions Following FoundLog HandleOptions HistoryPosition IncomingShard Inventory
-      InventoryResource KeyCall KeyShard KeyedState Lifecycle LoadReportMessage LocalCopy LogId LogStorage
-      ManagedCopies Net NewCopy NewShard NoteName OwnedShard Owner Peer Position Progress Random ReadResult
-      Registration RequestCountsMessage RequestKey RequestRoute RequestShard ResourceOptions Router
+      ConnectionOptions CopiesOptions Copy CopyAddress CopyAddressMessage CopyReportMessage CopyState
+      CopyStatus DiscardMessage DiskHealth DiskSpace DroppedLog EpochStarts ErrorCode ExitOptions FailedCopy
+      Following FoundLog HandleOptions HistoryPosition IncomingShard Inventory InventoryResource KeptMessage
+      KeyCall KeyShard KeyedState Lifecycle LinksMessage LoadReportMessage LocalCopy LogId LogStorage
+      ManagedCopies Move Net NewCopy NewShard NoteName OwnedShard Owner Peer Position Progress Random
+      ReadResult Registration RequestCountsMessage RequestKey RequestRoute RequestShard ResourceOptions Router
       RouterOptions RunOptions RunningCheck SendOptions ServeOptions ServedShard ShardReportMessage
       ShardResult StateByKeyOptions StorageCheck StorageCheckOptions StoreCount StoredRecord Target Timer
-      TokenSource UpgradeOptions ViewUpdate WatchedAssignment WatchedBroker Work Worker WorkerEvent
-      WorkerMetric WorkerOptions WorkerState`,
+      TokenSource UnservedShard UpgradeOptions ViewUpdate WatchedAssignment WatchedBroker Work Worker
+      WorkerEvent WorkerMetric WorkerOptions WorkerState`,
   },
   './postgres': {
     values: 'TABLES_SQL createTables postgresStore',
