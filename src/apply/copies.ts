@@ -2,6 +2,7 @@
 import {
   addressOf,
   canSpare,
+  failureOf,
   hasFailed,
   inSyncEvent,
   reopened,
@@ -57,10 +58,12 @@ export function* markCopies(state: ClusterState, command: CommandOf<'markCopies'
 
 function mark(state: ClusterState, row: AssignmentRow, broker: string, error: string): void {
   const leaves = canSpare(row, broker, servingIn(state));
-  const isMarked = hasFailed(row, broker);
-  if (isMarked && !leaves) return;
-  const added = isMarked ? [] : [{ broker, atMs: state.timeMs, error: cut(error, MAX_DETAIL_CHARS) }];
-  const marked = withCopyFacts(row, { ...row, failedCopies: [...(row.failedCopies ?? []), ...added] });
+  const before = failureOf(row, broker);
+  const own = { broker, atMs: before?.atMs ?? state.timeMs, error: cut(error, MAX_DETAIL_CHARS) };
+  const others = row.failedCopies?.filter((each) => each !== before) ?? [];
+  const marked = withCopyFacts(row, { ...row, failedCopies: [...others, own] });
+  // Nothing depends on the text, so a new one needs no generation.
+  if (before !== undefined && !leaves) return state.putAssignment(marked);
   const change = leaves ? withoutCopy(row, broker) : {};
   state.noteEvent(inSyncEvent(row, change.inSync ?? row.inSync));
   rewrite(state, marked, change);

@@ -25,9 +25,10 @@ export function soundCopies(row: Marked & Pick<Assignment, 'inSync'>): readonly 
 
 /**
  * Whether a failed copy can leave the in-sync set. Unless a sound copy on a serving broker remains, the failed copy may
- * be the best hope for the acknowledged records.
+ * be the best hope for the acknowledged records. And a leader that has not confirmed may have to compare its log with it.
  */
 export function canSpare(row: Assignment, broker: string, serves: (broker: string) => boolean): boolean {
+  if (row.state === 'assigning' && row.leader !== broker) return false;
   return row.inSync.includes(broker) && soundCopies(row).some((id) => id !== broker && serves(id));
 }
 

@@ -1,5 +1,5 @@
 import type { Assignment } from './assignment.ts';
-import { withCopyFacts } from './copy-facts.ts';
+import { hasFailed, soundCopies, withCopyFacts } from './copy-facts.ts';
 import { withHome } from './home.ts';
 import { withMeasures } from './measures.ts';
 import { withAim } from './route.ts';
@@ -76,24 +76,26 @@ export function writeStep(
 }
 
 /**
- * Returns the change for a leader that has confirmed the shard, and now serves. Copies on brokers that do not
- * serve leave the in-sync set, because the leader does not wait for them.
+ * Returns the change for a leader that has confirmed the shard, and now serves. Failed copies, and those on brokers that
+ * do not serve, leave the in-sync set, because the leader does not wait for them.
  */
-export function confirmed({ inSync }: Assignment, serves: (broker: string) => boolean): RowChange {
-  return { state: 'active', inSync: inSync.filter(serves) };
+export function confirmed(row: Assignment, serves: (broker: string) => boolean): RowChange {
+  return { state: 'active', inSync: soundCopies(row).filter(serves) };
 }
 
 /**
- * Returns the absent copies that a running leader may be waiting for before it confirms. After an unclean stop, it must first
+ * Returns the absent or failed copies that a running leader may be waiting for before it confirms. After an unclean stop, it must first
  * compare its log with another copy in sync. The list is empty if one of those runs, or if there is none.
  */
 export function awaitedCopies(
-  { state, leader, inSync }: Pick<Assignment, 'state' | 'leader' | 'inSync'>,
+  row: Pick<Assignment, 'state' | 'leader' | 'inSync' | 'failedCopies'>,
   serves: (broker: string) => boolean,
 ): string[] {
-  if (state !== 'assigning' || !inSync.includes(leader) || !serves(leader)) return [];
+  const { state, leader, inSync } = row;
+  const works = (id: string): boolean => serves(id) && !hasFailed(row, id);
+  if (state !== 'assigning' || !inSync.includes(leader) || !works(leader)) return [];
   const others = inSync.filter((id) => id !== leader);
-  return others.some(serves) ? [] : others;
+  return others.some(works) ? [] : others;
 }
 
 /**

@@ -1,3 +1,4 @@
+import { hasFailed } from '../../../placement/model/shard/copy-facts.ts';
 import { isServing } from '../../../placement/model/broker/broker.ts';
 import type { LogPosition } from '../../../placement/model/shard/newest.ts';
 import type { ShardReportMessage, WatchedAssignment } from '../../protocol/index.ts';
@@ -6,7 +7,7 @@ import { Opening } from '../replica/opening.ts';
 import type { BrokerView } from '../session/broker-view.ts';
 import type { Copy, Position } from './copy.ts';
 import type { Engine } from './engine.ts';
-import { isMarkedFailed, peerOf } from './roles.ts';
+import { peerOf } from './roles.ts';
 
 /** How long a leader that needs no witness waits for the position of a peer, ms. */
 const PEER_MS = 500;
@@ -30,7 +31,7 @@ export async function compare(
   const opening = new Opening({ epoch: row.epoch, ...asLogPosition(position) }, isUncompared);
   const others = row.inSync.filter((id) => id !== row.leader);
   const peers = others
-    .filter((id) => isServing(view.brokers.get(id)) && !isMarkedFailed(row, id))
+    .filter((id) => isServing(view.brokers.get(id)) && !hasFailed(row, id))
     .flatMap((id) => peerOf(row, id) ?? []);
   const behind = await Promise.all(
     peers.map(async (peer) => {

@@ -1,6 +1,6 @@
+import { hasFailed } from '../../../placement/model/shard/copy-facts.ts';
 import type { WatchedAssignment } from '../../protocol/index.ts';
 import { reportedErrorOf } from '../session/unserved-report.ts';
-import { isMarkedFailed } from './roles.ts';
 
 type Work = 'loading' | 'copying';
 
@@ -63,7 +63,7 @@ export class CopyCondition {
 
   /** Returns what the next heartbeat says. A failure is repeated until the cluster has marked it, even if the copy works again. */
   report(row: WatchedAssignment, self: string): Said | null {
-    const isOpen = row.generation === this.#failedAt && !isMarkedFailed(row, self);
+    const isOpen = row.generation === this.#failedAt && !hasFailed(row, self);
     if (!this.#hasFailed && !isOpen) return this.#work && { ...this.#work };
     this.#failedAt = row.generation;
     return { state: 'failed', error: this.#error };

@@ -1,3 +1,4 @@
+import { hasFailed } from '../../../placement/model/shard/copy-facts.ts';
 import { isServing } from '../../../placement/model/broker/broker.ts';
 import { hasDeparted } from '../../../placement/model/broker/shutdown.ts';
 import { EvenkeelError } from '../../errors.ts';
@@ -20,7 +21,6 @@ import type { BrokerView } from '../session/broker-view.ts';
 import { appendRefusal } from '../session/min-in-sync.ts';
 import type { Progress } from './copy.ts';
 import { JoiningCopies } from './joining-copies.ts';
-import { isMarkedFailed } from './roles.ts';
 
 /** Offsets are counted from 1 here. The in-sync rules take an unknown copy for one at 0, and an engine's offset may be 0 too. */
 const FIRST = 1;
@@ -240,7 +240,7 @@ export class LedCopy implements Leadership, Waiter {
     for (const [id, { end, isAttached }] of this.#state.copies) {
       const broker = this.#options.view.brokers.get(id);
       const isThere = broker !== undefined && isServing(broker) && !hasDeparted(broker);
-      if (isAttached && isThere && !required.includes(id) && !isMarkedFailed(this.row, id))
+      if (isAttached && isThere && !required.includes(id) && !hasFailed(this.row, id))
         candidates.set(id, end ?? 0);
     }
     return candidates;

@@ -1,3 +1,4 @@
+import { addressOf, hasFailed } from '../../../placement/model/shard/copy-facts.ts';
 import { isServing } from '../../../placement/model/broker/broker.ts';
 import type { WatchedAssignment } from '../../protocol/index.ts';
 import type { BrokerClient } from '../session/broker-client.ts';
@@ -13,12 +14,9 @@ export type Role = { readonly key: string } & (
 
 export const STAND_BY: Role = { kind: 'standBy', key: 'stands by' };
 
-export function isMarkedFailed({ failedCopies = [] }: WatchedAssignment, id: string): boolean {
-  return failedCopies.some(({ broker }) => broker === id);
-}
-
-export function peerOf({ copyAddresses = [] }: WatchedAssignment, id: string): Peer | undefined {
-  return copyAddresses.find(({ broker }) => broker === id);
+export function peerOf(row: WatchedAssignment, broker: string): Peer | undefined {
+  const address = addressOf(row, broker);
+  return address === undefined ? undefined : { broker, address };
 }
 
 /** Returns the row of a copy, unless the view is outdated, or the copy belongs to a resource that was deleted. */
@@ -40,7 +38,7 @@ export function roleOf(client: BrokerClient, self: string, copy: Entry): Role {
   if (!isViewCurrent || view.assignments.get(copy.shard)?.resourceRevision === null) return STAND_BY;
   const row = rowOf(client, copy);
   if (row === undefined) return { kind: 'drop', key: 'is dropped' };
-  if (!row.inSync.includes(row.leader) || isMarkedFailed(row, row.leader)) return STAND_BY;
+  if (!row.inSync.includes(row.leader) || hasFailed(row, row.leader)) return STAND_BY;
   if (row.leader === self) return client.hasLease() ? { kind: 'lead', key: 'leads', row } : STAND_BY;
   const leader = peerOf(row, row.leader);
   const broker = view.brokers.get(row.leader);

@@ -184,8 +184,10 @@ export class Gateway<Name extends string, State> {
     const { resource, key, caller, hop, options } = call;
     const { clock } = this.#session.connecting;
     if (hop !== null) this.#session.monitor.requests.hopReceived();
-    else if (caller.request.rawHeaders.length > 2 * MAX_HEADERS)
-      return void answer(caller, 431, ANSWERS.manyHeaders);
+    else if (caller.request.rawHeaders.length > 2 * MAX_HEADERS) {
+      answer(caller, 431, ANSWERS.manyHeaders);
+      return undefined;
+    }
     const { timeoutMs = deadlineFor(this.#session.failoverMs) } = options;
     const endMs = clock.now() + (hop === null ? timeoutMs : Math.min(timeoutMs, waitOf(hop.mark)));
     do {

@@ -1,4 +1,5 @@
 import { isServing } from '../../../placement/model/broker/broker.ts';
+import { soundCopies } from '../../../placement/model/shard/copy-facts.ts';
 import type { LogPosition } from '../../../placement/model/shard/newest.ts';
 import { awaitedCopies } from '../../../placement/model/shard/row.ts';
 import type { BrokerClient } from '../session/broker-client.ts';
@@ -41,10 +42,8 @@ export class CopyReporter {
     const copies: CopyReportMessage[] = [];
     const positionOf = this.#readPositions();
     for (const row of assignments.values()) {
-      const { shard, generation, inSync } = row;
-      const holds = (id: string): boolean =>
-        serves(id) && row.failedCopies?.some(({ broker }) => broker === id) !== true;
-      if (inSync.some(holds) && awaitedCopies(row, holds).length === 0) continue;
+      const { shard, generation } = row;
+      if (soundCopies(row).some(serves) && awaitedCopies(row, serves).length === 0) continue;
       const position = positionOf(row);
       if (position === null) continue;
       const { end, lastEpoch, hasAside } = position;

@@ -74,7 +74,7 @@ function noteHeartbeat(leaderTerm: LeaderTerm, state: StateView, params: Heartbe
 
 function noteCopyStates(leaderTerm: LeaderTerm, state: StateView, params: HeartbeatParams): void {
   const copies = readCopyStates(state, params);
-  leaderTerm.reports.marks.note(params, copies);
+  leaderTerm.reports.marks.note(params, copies, leaderTerm.nowMs());
   for (const shard of leaderTerm.reports.copies.note(params, copies, leaderTerm.nowMs()))
     leaderTerm.outages.unserved.askAgain(shard, params.broker);
 }

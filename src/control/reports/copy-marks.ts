@@ -1,4 +1,4 @@
-import { canSpare, hasFailed, hasFeature, isServing } from '../../../placement/model/index.ts';
+import { canSpare, failureOf, hasFailed, hasFeature, isServing } from '../../../placement/model/index.ts';
 import type { Command, CommandOf } from '../../command/index.ts';
 import type { HeartbeatParams } from '../../node/index.ts';
 import { unawaited } from '../../platform/unawaited.ts';
@@ -9,6 +9,8 @@ type Mark = CommandOf<'markCopies'>['shards'][number];
 
 /** The most marks in one entry. The next heartbeat brings the others. */
 const MARKS_PER_ENTRY = 500;
+/** The pause between two entries that only bring a broker's errors up to date, ms. A text may change with every heartbeat. */
+const REWORD_MS = 30_000;
 
 /**
  * Keeps `failedCopies` of the rows in step with the heartbeats. Every heartbeat repeats a broker's failed copies, so an
@@ -24,6 +26,7 @@ export class CopyMarks {
   readonly #unmarked = new Set<string>();
   /** The brokers whose entry is in flight. */
   readonly #writing = new Set<string>();
+  readonly #rewordedAtMs = new Map<string, number>();
 
   constructor(state: StateView, propose: (command: Command) => Promise<unknown>) {
     this.#state = state;
@@ -31,11 +34,12 @@ export class CopyMarks {
   }
 
   /** Proposes the marks that a heartbeat sets or clears. The lease does not wait for that entry. */
-  note(params: HeartbeatParams, copies: ReportedCopies): void {
+  note(params: HeartbeatParams, copies: ReportedCopies, nowMs: number): void {
     const { broker, incarnation } = params;
     if (this.#writing.has(broker) || !hasFeature(this.#state, 'failedCopies')) return;
     const isComplete = params.moreCopyStates !== true && params.moreUnserved !== true;
     const marks = [...this.#toSet(broker, copies), ...(isComplete ? this.#toClear(broker, copies) : [])];
+    if (marks.length === 0) marks.push(...this.#toReword(broker, copies, nowMs));
     if (marks.length === 0) return;
     this.#writing.add(broker);
     const shards = marks.slice(0, MARKS_PER_ENTRY);
@@ -49,6 +53,7 @@ export class CopyMarks {
   }
 
   forget(broker: string): void {
+    this.#rewordedAtMs.delete(broker);
     this.#unmarked.delete(broker);
   }
 
@@ -65,6 +70,19 @@ export class CopyMarks {
       if (state !== 'failed' || row?.generation !== generation) continue;
       if (!hasFailed(row, broker) || canSpare(row, broker, serves)) yield { shard, generation, error };
     }
+  }
+
+  /** The first error is often only that a server has died, and the next says why it does not start. */
+  #toReword(broker: string, copies: ReportedCopies, nowMs: number): Mark[] {
+    if (copies.size === 0 || nowMs < (this.#rewordedAtMs.get(broker) ?? -Infinity) + REWORD_MS) return [];
+    const marks = [...copies].flatMap(([shard, { state, generation, error = '' }]) => {
+      const row = this.#state.assignments.get(shard);
+      const isNew =
+        state === 'failed' && row?.generation === generation && failureOf(row, broker)?.error !== error;
+      return isNew ? { shard, generation, error } : [];
+    });
+    if (marks.length > 0) this.#rewordedAtMs.set(broker, nowMs);
+    return marks;
   }
 
   #toClear(broker: string, copies: ReportedCopies): Mark[] {

@@ -128,6 +128,21 @@ describe('after all hosts have died', () => {
     },
   );
 
+  it('a leader on a snapshot of its disk waits for a follower that fails at first', async () => {
+    const world = await EngineWorld.open(['h1', 'h2'], { shards: 1, replicationFactor: 2 });
+    const [{ leader }, follower] = [world.row, followerIn(world)];
+    const putBack = world.snapshotOf(leader);
+    await world.advance(3_000);
+    for (const host of [leader, follower]) world.killHost(host);
+    putBack();
+    world.failsToOpen = (host) => (host === follower ? 'the port is in use' : null);
+    for (const host of [leader, follower]) await world.startHost(host);
+    await world.advance(60_000);
+    expect(JSON.stringify(await world.call('cluster.health', {}))).toContain(`with the one on ${follower}`);
+    world.failsToOpen = () => null;
+    expect(await world.findDamage()).toEqual([]);
+  });
+
   it('a host with an empty disk copies all again', async () => {
     const world = await EngineWorld.open(THREE);
     const { leader } = world.row;
