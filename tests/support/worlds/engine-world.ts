@@ -323,7 +323,7 @@ export class EngineWorld extends ServiceWorld {
             () => this.#note(shard, value),
             () => {},
           );
-      if (process.alive && !process.stalled) process.clock.setTimeout(run, 0);
+      if (process.alive && !process.stalled) process.clock.setTimeout(() => void run(), 0);
     }
   }
 
