@@ -5,9 +5,11 @@ import {
   failureOf,
   hasFailed,
   inSyncEvent,
+  MOST_TRIES,
   reopened,
   withCopyAddress,
   withCopyFacts,
+  withFailure,
   withoutCopy,
 } from '../../placement/model/index.ts';
 import { MAX_DETAIL_CHARS, MAX_PLACED_STATE_BYTES, type CommandOf } from '../command/index.ts';
@@ -15,6 +17,9 @@ import type { AssignmentRow, ClusterState } from '../state/index.ts';
 import { cut, done, refuse, type Outcome, type Sliced } from './outcome.ts';
 import { notServing } from './report.ts';
 import { rewrite, servingIn } from './row.ts';
+
+/** For this long after its registration, a broker counts as having just started, ms. */
+const STARTING_MS = 60_000;
 
 /** Writes the addresses of a broker's copies. Generations stay as they are, so no step or report becomes stale. */
 export function* setCopyAddresses(
@@ -66,7 +71,24 @@ function mark(state: ClusterState, row: AssignmentRow, broker: string, error: st
   if (before !== undefined && !leaves) return state.putAssignment(marked);
   const change = leaves ? withoutCopy(row, broker) : {};
   state.noteEvent(inSyncEvent(row, change.inSync ?? row.inSync));
-  rewrite(state, marked, change);
+  rewrite(
+    state,
+    leaves && couldNotLead(state, row, broker) ? avoiding(state, marked, broker) : marked,
+    change,
+  );
+}
+
+/**
+ * Whether a copy has failed while it took the leadership over. It may follow well, and balance would then hand it the shard again
+ * and again. A broker that has just started may only have failed to open the copy.
+ */
+function couldNotLead({ brokers, timeMs }: ClusterState, row: AssignmentRow, broker: string): boolean {
+  const hasJustStarted = timeMs - brokers.get(broker)!.registeredAtMs < STARTING_MS;
+  return row.leader === broker && row.state === 'assigning' && !hasJustStarted;
+}
+
+function avoiding({ timeMs }: ClusterState, row: AssignmentRow, broker: string): AssignmentRow {
+  return { ...row, failures: withFailure(row.failures ?? [], broker, timeMs, MOST_TRIES) };
 }
 
 function clear(state: ClusterState, row: AssignmentRow, broker: string): void {

@@ -74,6 +74,7 @@ export const moveFields = {
   progressAtMs: { type: 'counter', default: 0, meaning: 'when the move last made progress' },
 } as const satisfies FieldTable;
 
+/** A move in flight. */
 export interface Move extends RowOf<typeof moveFields> {}
 
 /**

@@ -1,6 +1,6 @@
 import { hasFailed } from '../../../placement/model/shard/copy-facts.ts';
 import { isServing } from '../../../placement/model/broker/broker.ts';
-import type { LogPosition } from '../../../placement/model/shard/newest.ts';
+import { isAhead, type LogPosition } from '../../../placement/model/shard/newest.ts';
 import type { ShardReportMessage, WatchedAssignment } from '../../protocol/index.ts';
 import type { Leadership } from '../replica/leadership.ts';
 import { Opening } from '../replica/opening.ts';
@@ -32,12 +32,13 @@ export async function compare(
   const others = row.inSync.filter((id) => id !== row.leader);
   const peers = others
     .filter((id) => isServing(view.brokers.get(id)) && !hasFailed(row, id))
-    .flatMap((id) => peerOf(row, id) ?? []);
+    .flatMap((id) => peerOf(row, view, id) ?? []);
   const behind = await Promise.all(
     peers.map(async (peer) => {
       const theirs = await engine.position(peer, isUncompared ? undefined : PEER_MS).catch(() => null);
       if (theirs !== null) opening.noteWitness(peer.broker);
-      return theirs !== null && opening.isBehind(asLogPosition(theirs));
+      // The copy stands by, so a peer that is ahead has writes that it lacks, even within one epoch.
+      return theirs !== null && isAhead(asLogPosition(theirs), asLogPosition(position));
     }),
   );
   if (behind.includes(true)) return 'isBehind';

@@ -18,6 +18,8 @@ export class CopyCondition {
   #error = '';
   /** The last generation at which the copy had failed. The cluster may act on that report for as long as the generation lasts. */
   #failedAt: number | null = null;
+  /** Whether the copy has failed as a leader, and the cluster has yet to end that epoch. Its engine may have gone back in time. */
+  #owesMark = false;
 
   get hasFailed(): boolean {
     return this.#hasFailed;
@@ -29,7 +31,7 @@ export class CopyCondition {
   }
 
   mayLead({ generation }: WatchedAssignment): boolean {
-    return !this.#hasFailed && generation !== this.#failedAt;
+    return !this.#hasFailed && !this.#owesMark && generation !== this.#failedAt;
   }
 
   /** Returns the function with which the program says how far it is. A failed copy that gets on with a snapshot works again. */
@@ -52,18 +54,24 @@ export class CopyCondition {
   }
 
   /** Returns whether the failure is news. */
-  fail(error: unknown, row: WatchedAssignment | undefined): boolean {
+  fail(error: unknown, row: WatchedAssignment | undefined, hasLed: boolean): boolean {
     const text = reportedErrorOf(error);
     const isNews = !this.#hasFailed || text !== this.#error;
     this.#hasFailed = true;
     this.#error = text;
+    // The cluster marks only the copies of durable shards.
+    if (row?.durable === false) return isNews;
     this.#failedAt = row?.generation ?? this.#failedAt;
+    this.#owesMark ||= hasLed;
     return isNews;
   }
 
   /** Returns what the next heartbeat says. A failure is repeated until the cluster has marked it, even if the copy works again. */
   report(row: WatchedAssignment, self: string): Said | null {
-    const isOpen = row.generation === this.#failedAt && !hasFailed(row, self);
+    if (row.durable === false) return null;
+    const isMarked = hasFailed(row, self);
+    if (isMarked || row.leader !== self) this.#owesMark = false;
+    const isOpen = !isMarked && (this.#owesMark || row.generation === this.#failedAt);
     if (!this.#hasFailed && !isOpen) return this.#work && { ...this.#work };
     this.#failedAt = row.generation;
     return { state: 'failed', error: this.#error };

@@ -1,4 +1,5 @@
 import { settingsOf, type BrokerSettings } from '../../../placement/model/broker/broker.ts';
+import { addressOf } from '../../../placement/model/shard/copy-facts.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { logGiveUp } from '../../platform/give-up.ts';
 import type { Random } from '../../platform/random.ts';
@@ -25,13 +26,14 @@ import type { ViewUpdate } from '../session/broker-view.ts';
 import { LoadReporter } from '../session/load-reporter.ts';
 import { SendQueue } from '../session/send-queue.ts';
 import { errorLineOf } from '../session/unserved-report.ts';
+import { setAside } from './before-following.ts';
 import { asLogPosition } from './comparison.ts';
 import type { Copy } from './copy.ts';
 import { NO_POSITION, type CopyDirectory, type Entry } from './directory.ts';
 import type { LedCopy } from './led-copy.ts';
-import { ManagedCopy, setAside, type CopyHost } from './managed-copy.ts';
+import { ManagedCopy, type CopyHost } from './managed-copy.ts';
 import type { CopiesOptions } from './options.ts';
-import { peerOf, rowOf } from './roles.ts';
+import { rowOf } from './roles.ts';
 
 const DEFAULT_ANSWER_MS = 5_000;
 /** Calls that have waited this long count as stalled, ms. */
@@ -210,7 +212,9 @@ export class CopyBroker<C extends Copy> {
     const { view, isViewCurrent } = this.client;
     const row = view.assignments.get(shard);
     const copy = this.#copies.get(shard);
-    if (isViewCurrent) this.#host.uncompared.noteRow(shard, row);
+    // An active row proves nothing about an engine that has failed since it confirmed.
+    const hasFailedSince = row?.leader === this.#id && row.inSync.includes(this.#id) && !this.#led.has(shard);
+    if (isViewCurrent && !hasFailedSince) this.#host.uncompared.noteRow(shard, row);
     copy?.wake();
     this.#addresses.add(shard);
     if (copy !== undefined || !isViewCurrent || this.#stopping !== null) return;
@@ -240,11 +244,14 @@ export class CopyBroker<C extends Copy> {
       const managed = this.#copies.get(shard);
       const row = managed && rowOf(this.client, managed.entry);
       const address = managed?.condition.isLoading === false ? managed.copy?.address : undefined;
-      return row && address !== undefined && peerOf(row, this.#id)?.address !== address
-        ? { shard, address }
-        : [];
+      return row && address !== undefined && addressOf(row, this.#id) !== address ? { shard, address } : [];
     });
-    return addresses.length === 0 ? null : this.client.reportAddresses(addresses);
+    if (addresses.length === 0) return null;
+    return this.client.reportAddresses(addresses).catch((error: unknown) => {
+      // Without addresses no copy could follow another.
+      if (!(error instanceof EvenkeelError) || error.code !== 'upgrade_required') throw error;
+      this.#fail(error);
+    });
   }
 
   readonly #positionOf: PositionOf = ({ shard, resourceRevision }) => {
@@ -317,7 +324,7 @@ export class CopyBroker<C extends Copy> {
   async #keep(shards: readonly string[]): Promise<void> {
     for (const copy of shards.flatMap((shard) => this.#copies.get(shard) ?? [])) {
       await copy.stop();
-      await setAside(this.#host, copy.entry, copy.entry.position.end > 0);
+      await setAside(this.#host, copy.entry, copy.entry.position.end > 0 ? 'kept' : 'dropped');
       if (this.#stopping === null) this.#manage(copy.entry);
     }
   }
@@ -351,12 +358,7 @@ export class CopyBroker<C extends Copy> {
         replaced: (ask) => this.#keepDisplaced(ask),
       }),
       freeBytes: () => this.#freeBytes,
-      copyStates: () =>
-        [...this.#copies].flatMap(([shard, { entry, condition }]) => {
-          const row = rowOf(this.client, entry);
-          const said = row && condition.report(row, id);
-          return said ? { shard, ...said } : [];
-        }),
+      copyStates: () => [...this.#copies.values()].flatMap(({ status }) => status ?? []),
       unserved: () =>
         this.#served().flatMap(([, { row, stalledForMs: forMs }]) =>
           forMs < STALLED_MS ? [] : { shard: row.shard, cause: 'appends_stall' as const, forMs },

@@ -14,8 +14,9 @@ export interface Position {
 /** Another broker's copy of the same shard. */
 export interface Peer {
   readonly broker: string;
-  /** The `address` of that copy. */
+  /** The `address` and the `name` of that copy. */
   readonly address: string;
+  readonly name: string;
 }
 
 /** What `open` is told about a copy. */
@@ -38,7 +39,10 @@ export interface NewCopy {
 export interface Following {
   /** Aborts when the copy is to take another role. `follow` must then return or throw soon. */
   readonly signal: AbortSignal;
-  /** Says how much of a snapshot has arrived, in any unit that rises. That keeps a slow move from being abandoned. */
+  /**
+   * Says how much of a snapshot has arrived, in any unit. A rise keeps a slow move from being abandoned. Call it at least every 30 s,
+   * even without a rise, or the engine counts as hung.
+   */
   readonly onProgress: (done: number) => void;
 }
 

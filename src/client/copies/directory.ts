@@ -21,8 +21,10 @@ export interface Entry {
   readonly slot: number;
   /** The last position that the engine has shown. Only while the copy is open is that its present one. */
   position: Position;
-  /** Whether the copy has lost its files or was set aside, and has neither followed nor led since. */
+  /** Whether the copy has lost its files or was set aside, and has had no write since, nor followed or led. */
   isEmptied: boolean;
+  /** The incarnation that each broker in sync had when this copy was last among them. */
+  inSyncWith: readonly (readonly [broker: string, incarnation: number])[];
 }
 
 interface List {
@@ -95,7 +97,7 @@ export class CopyDirectory {
     const taken = new Set(Array.from(this.entries.values(), ({ slot }) => slot));
     let slot = 0;
     while (taken.has(slot)) slot++;
-    const added = { shard, resourceRevision, slot, position: NO_POSITION, isEmptied: false };
+    const added = { shard, resourceRevision, slot, position: NO_POSITION, isEmptied: false, inSyncWith: [] };
     this.entries.set(shard, added);
     return added;
   }
@@ -115,7 +117,7 @@ export class CopyDirectory {
   async setAside(copy: Entry, keep: boolean): Promise<string> {
     await this.seen.flush();
     const path = await this.aside.put(await this.prepare(copy), nameOf(copy), copy.position.end, keep);
-    Object.assign(copy, { position: NO_POSITION, isEmptied: true });
+    Object.assign(copy, { position: NO_POSITION, isEmptied: true, inSyncWith: [] });
     await this.save();
     return path;
   }
@@ -187,8 +189,12 @@ export function isCount(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0;
 }
 
-function isEntry({ shard, resourceRevision, slot, position }: Entry): boolean {
-  return typeof shard === 'string' && [resourceRevision, slot, position.epoch, position.end].every(isCount);
+function isEntry({ shard, resourceRevision, slot, position, inSyncWith }: Entry): boolean {
+  return (
+    inSyncWith.every(Array.isArray) &&
+    typeof shard === 'string' &&
+    [resourceRevision, slot, position.epoch, position.end].every(isCount)
+  );
 }
 
 function parseList(text: string, path: string): List {

@@ -66,24 +66,38 @@ export class Engine<C extends Copy> {
     return this.#call('lead', ROLE_LIMITS * this.#answerMs, () => this.copy.lead(epoch));
   }
 
-  /** Resolves with whether the copy follows. It has no time limit until its signal aborts. */
-  async follow(leader: Peer, following: Following): Promise<boolean> {
-    const { signal } = following;
-    const follows = (async () => this.copy.follow(leader, following))();
-    await unlessAborted(follows, signal);
+  /** Resolves with whether the copy follows. It may take any time while it calls `onProgress`, and its signal has not aborted. */
+  async follow(leader: Peer, { signal, onProgress }: Following): Promise<boolean> {
+    const limitMs = ROLE_LIMITS * this.#answerMs;
+    let heardAtMs = this.#clock.now();
+    const noteProgress = (done: number): void => {
+      heardAtMs = this.#clock.now();
+      onProgress(done);
+    };
+    const follows = (async () => this.copy.follow(leader, { signal, onProgress: noteProgress }))();
+    const silence = `follow has not called onProgress for ${limitMs} ms`;
+    await this.#until(
+      () => heardAtMs + limitMs,
+      silence,
+      () => unlessAborted(follows, signal),
+    );
     if (!signal.aborted) return true;
     await this.#call('follow, whose signal has aborted,', this.#answerMs, () => follows.catch(() => {}));
     return false;
   }
 
   #call<T>(name: string, limitMs: number, call: () => Promise<T>): Promise<T> {
-    const timer = new ResettableTimer(this.#clock);
     const endMs = this.#clock.now() + limitMs;
+    return this.#until(() => endMs, `${name} has not returned within ${limitMs} ms`, call);
+  }
+
+  #until<T>(endMs: () => number, ifLate: string, call: () => Promise<T>): Promise<T> {
+    const timer = new ResettableTimer(this.#clock);
     return new Promise<T>((resolve, reject) => {
       const review = (): void => {
-        const leftMs = endMs - this.#clock.now();
+        const leftMs = endMs() - this.#clock.now();
         if (leftMs > 0) timer.set(review, leftMs);
-        else reject(new Error(`${name} has not returned within ${limitMs} ms`));
+        else reject(new Error(ifLate));
       };
       review();
       (async () => call())().then(resolve, reject);

@@ -8,14 +8,16 @@ import type { Leadership } from '../replica/leadership.ts';
 import type { BrokerLog } from '../replica/log.ts';
 import type { UncomparedCopies } from '../replica/uncompared.ts';
 import type { BrokerClient } from '../session/broker-client.ts';
+import type { CopyStatus } from '../session/copy-states.ts';
 import { errorLineOf } from '../session/unserved-report.ts';
+import { isInDoubt, noteInSync, setAside, type AsideReason } from './before-following.ts';
 import { asLogPosition, BehindLeader, compare } from './comparison.ts';
 import { CopyCondition } from './condition.ts';
 import type { Copy, NewCopy, Position } from './copy.ts';
 import type { CopyDirectory, Entry } from './directory.ts';
 import { Engine, unlessAborted } from './engine.ts';
 import { LedCopy } from './led-copy.ts';
-import { roleOf, rowOf, STAND_BY, type Role } from './roles.ts';
+import { DROP, roleOf, rowOf, STAND_BY, type Role } from './roles.ts';
 
 /** How often the engine is asked, ms: whether it lives, for a copy that catches up or a peer that is awaited, and for its size. */
 const EVERY_MS = { check: 1_000, peer: 100, size: 30_000 };
@@ -71,6 +73,10 @@ export class ManagedCopy<C extends Copy> {
   /** For an uncompared follower, the position that its leader had. It is compared once it has reached that. */
   #comparedAt: Position | null = null;
   readonly #atMs = { opened: 0, reopen: -Infinity, check: 0, size: -Infinity };
+  /** Whether the engine has shown its position since it last failed or stopped. It may have been filled again before that. */
+  #hasPosition = false;
+  /** Set for good once no row names the copy. A later row is that of a shard which has begun anew. */
+  #isDropped = false;
   #isStopping = false;
   #isWoken = false;
   #endPause = (): void => {};
@@ -91,6 +97,14 @@ export class ManagedCopy<C extends Copy> {
     return this.#leadership instanceof LedCopy && this.#role().kind === 'lead' ? this.#leadership : null;
   }
 
+  /** What the next heartbeat says about the copy. */
+  get status(): CopyStatus | null {
+    const { client, self } = this.#host;
+    const row = this.#isDropped ? undefined : rowOf(client, this.entry);
+    const said = row && this.condition.report(row, self);
+    return said ? { shard: row.shard, ...said } : null;
+  }
+
   /** Describes the copy to the cluster before it is given up. The position of a closed engine may be too low, which counts as a cut. */
   get asDiscard(): DiscardMessage {
     const { shard, resourceRevision, position } = this.entry;
@@ -104,8 +118,11 @@ export class ManagedCopy<C extends Copy> {
 
   /** Acts on a change of the view or the lease. A leadership that is over ends at once, whatever the engine is doing. */
   wake(): void {
+    const { client, self } = this.#host;
     const role = this.#role();
     const leadership = this.#leadership;
+    const row = rowOf(client, this.entry);
+    if (row?.inSync.includes(self) === true) noteInSync(this.entry, row, client.view);
     if (leadership instanceof LedCopy && role.kind === 'lead' && leadership.continuesWith(role.row)) {
       if (leadership.row !== role.row) {
         leadership.update(role.row);
@@ -132,7 +149,8 @@ export class ManagedCopy<C extends Copy> {
   #role(): Role {
     const { client, self } = this.#host;
     if (this.#isStopping) return STAND_BY;
-    const role = roleOf(client, self, this.entry);
+    const role = this.#isDropped ? DROP : roleOf(client, self, this.entry);
+    this.#isDropped = role === DROP;
     return role.kind === 'lead' && !this.condition.mayLead(role.row) ? STAND_BY : role;
   }
 
@@ -179,7 +197,7 @@ export class ManagedCopy<C extends Copy> {
     const { client, self } = this.#host;
     const row = rowOf(client, this.entry);
     const isCounted = row !== undefined && row.durable !== false && row.inSync.includes(self);
-    return this.entry.isEmptied && isCounted && !this.#isAdopted(row);
+    return this.#hasPosition && this.entry.isEmptied && isCounted && !this.#isAdopted(row);
   }
 
   #isAdopted(row: WatchedAssignment | undefined): boolean {
@@ -224,7 +242,8 @@ export class ManagedCopy<C extends Copy> {
 
   async #readPosition(engine: Engine<C>): Promise<Position> {
     const position = await engine.position();
-    this.entry.isEmptied ||= position.end === 0 && this.entry.position.end > 0;
+    this.entry.isEmptied = position.end === 0 && (this.entry.isEmptied || this.entry.position.end > 0);
+    this.#hasPosition = true;
     return (this.entry.position = position);
   }
 
@@ -332,25 +351,24 @@ export class ManagedCopy<C extends Copy> {
   }
 
   async #follow(engine: Engine<C>, role: Role & { kind: 'follow' }): Promise<number> {
-    const { self, directory, uncompared } = this.#host;
+    const { self, client, directory, uncompared, questions } = this.#host;
     const { row, leader } = role;
     const signal = this.#signalWhile(() => this.#role().key === role.key);
     if (this.#has !== role.key) {
       await this.#standBy(engine);
       if (this.entry.position.end > 0 && !row.inSync.includes(self)) {
-        // The engine may throw the copy away for the leader's, so whatever the leader may lack is set aside first.
-        const keep = await unlessAborted(this.#host.questions.mustKeep(this.asDiscard), signal);
-        const leaders = keep === false ? await engine.position(leader).catch(() => null) : null;
-        if (signal.aborted || (keep !== true && leaders === null)) return EVERY_MS.peer;
-        if (leaders === null || isAhead(asLogPosition(this.entry.position), asLogPosition(leaders)))
-          return this.#setAside(keep === true);
+        const keep = await unlessAborted(questions.mustKeep(this.asDiscard), signal);
+        if (keep === true) return this.#setAside('kept');
+        const theirs = signal.aborted ? null : await engine.position(leader).catch(() => null);
+        if (theirs === null || signal.aborted) return EVERY_MS.peer;
+        if (isInDoubt(this.entry, leader.broker, theirs, client.view)) return this.#setAside('inDoubt');
       }
       await directory.seen.flush();
       if (signal.aborted) return 0;
       this.#leaveRole();
       const follows = await engine.follow(leader, { signal, onProgress: this.condition.begin('copying') });
       this.condition.end();
-      if (!follows) return 0;
+      if (!follows) return this.#standBy(engine).then(() => 0);
       this.#took(role);
       this.condition.works();
       await this.#readPosition(engine);
@@ -368,15 +386,15 @@ export class ManagedCopy<C extends Copy> {
     const keep =
       this.entry.position.end > 0 && (await unlessAborted(questions.mustKeep(this.asDiscard), signal));
     if (signal.aborted) return 0;
-    await this.#setAside(keep === true);
+    await this.#setAside(keep === true ? 'kept' : 'dropped');
     directory.entries.delete(this.entry.shard);
     this.#isStopping = true;
     return 0;
   }
 
-  async #setAside(keep: boolean): Promise<number> {
+  async #setAside(reason: AsideReason): Promise<number> {
     await this.#close();
-    await setAside(this.#host, this.entry, keep);
+    await setAside(this.#host, this.entry, reason);
     return 0;
   }
 
@@ -384,6 +402,7 @@ export class ManagedCopy<C extends Copy> {
     const { clock, uncompared } = this.#host;
     if (this.#engine !== null && clock.now() - this.#atMs.opened >= REOPEN_MS.maxMs) this.#reopening.reset();
     this.#noteFailure(error);
+    this.#hasPosition = false;
     uncompared.add(this.entry.shard);
     await this.#close();
     this.#atMs.reopen = clock.now() + this.#reopening.next();
@@ -393,10 +412,11 @@ export class ManagedCopy<C extends Copy> {
   }
 
   #noteFailure(error: unknown): void {
-    const { client, log, onOpened } = this.#host;
+    const { self, client, log, onOpened } = this.#host;
     const { shard } = this.entry;
+    const row = rowOf(client, this.entry);
     this.#endLeadership();
-    if (!this.condition.fail(error, rowOf(client, this.entry))) return;
+    if (!this.condition.fail(error, row, row?.leader === self && row.state !== 'assigning')) return;
     log.warn({ shard }, `the copy has failed: ${errorLineOf(error)}`);
     client.beatNow();
     onOpened(shard);
@@ -413,19 +433,4 @@ export class ManagedCopy<C extends Copy> {
       this.#host.log.warn({ shard: this.entry.shard }, `close has failed: ${errorLineOf(error)}`);
     }
   }
-}
-
-/** Moves the files of a closed copy away, and logs where they are. */
-export async function setAside(
-  { directory, log }: Pick<CopyHost<Copy>, 'directory' | 'log'>,
-  entry: Entry,
-  keep: boolean,
-): Promise<void> {
-  const fields = { shard: entry.shard, path: await directory.setAside(entry, keep) };
-  if (keep)
-    log.warn(
-      fields,
-      'the shard went on without writes of this copy: it is set aside until an operator deletes it',
-    );
-  else log.info(fields, 'the copy is set aside for a day');
 }

@@ -2,6 +2,7 @@ import { addressOf, hasFailed } from '../../../placement/model/shard/copy-facts.
 import { isServing } from '../../../placement/model/broker/broker.ts';
 import type { WatchedAssignment } from '../../protocol/index.ts';
 import type { BrokerClient } from '../session/broker-client.ts';
+import type { BrokerView } from '../session/broker-view.ts';
 import type { Peer } from './copy.ts';
 import type { Entry } from './directory.ts';
 
@@ -13,10 +14,11 @@ export type Role = { readonly key: string } & (
 );
 
 export const STAND_BY: Role = { kind: 'standBy', key: 'stands by' };
+export const DROP: Role = { kind: 'drop', key: 'is dropped' };
 
-export function peerOf(row: WatchedAssignment, broker: string): Peer | undefined {
+export function peerOf(row: WatchedAssignment, { brokers }: BrokerView, broker: string): Peer | undefined {
   const address = addressOf(row, broker);
-  return address === undefined ? undefined : { broker, address };
+  return address === undefined ? undefined : { broker, address, name: brokers.get(broker)?.storeId ?? '' };
 }
 
 /** Returns the row of a copy, unless the view is outdated, or the copy belongs to a resource that was deleted. */
@@ -37,10 +39,10 @@ export function roleOf(client: BrokerClient, self: string, copy: Entry): Role {
   // The row of a deleted resource is about to be removed.
   if (!isViewCurrent || view.assignments.get(copy.shard)?.resourceRevision === null) return STAND_BY;
   const row = rowOf(client, copy);
-  if (row === undefined) return { kind: 'drop', key: 'is dropped' };
+  if (row === undefined) return DROP;
   if (!row.inSync.includes(row.leader) || hasFailed(row, row.leader)) return STAND_BY;
   if (row.leader === self) return client.hasLease() ? { kind: 'lead', key: 'leads', row } : STAND_BY;
-  const leader = peerOf(row, row.leader);
+  const leader = peerOf(row, view, row.leader);
   const broker = view.brokers.get(row.leader);
   if (row.state === 'assigning' || leader === undefined || !isServing(broker)) return STAND_BY;
   return {

@@ -74,12 +74,12 @@ class Runs {
   }
 
   /**
-   * Adds a shard to a run. Returns `false` if the shard needs a full row, because it is not served normally, or its copies have addresses.
+   * Adds a shard to a run. Returns `false` if the shard needs a full row, because it is not served normally.
    */
   take(row: AssignmentRow): boolean {
     const { resource, number } = splitShard(row.shard);
     const open = this.#open.get(resource);
-    if (open === undefined || rowCause(row) !== null || row.copyAddresses !== undefined) return false;
+    if (open === undefined || rowCause(row) !== null) return false;
     const { leader } = row;
     let run = open.byLeader.get(leader);
     if (run === undefined || run.shards.length === SHARDS_PER_RUN) {

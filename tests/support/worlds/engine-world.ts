@@ -109,7 +109,7 @@ export class Server implements Copy {
   async follow({ address }: Peer, { signal, onProgress }: Following) {
     await this.#become(false, address);
     while (this.#linked === null && !signal.aborted) {
-      if (this.#snapshot !== null) onProgress(this.#snapshot.doneMs);
+      onProgress(this.#snapshot?.doneMs ?? 0);
       await this.#answer(TICK_MS);
     }
   }

@@ -1,8 +1,10 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { SimRandom } from '../../../../sim/world/random.ts';
 import { backupOfDirectory, decodeBackup, restoreDirectory } from '../../../../src/backup/index.ts';
+import { BrokerClient, EvenkeelError } from '../../../../src/client/index.ts';
+import { sleep } from '../../../../src/platform/waits.ts';
 import { scaled } from '../../../support/scale.ts';
-import { EngineWorld } from '../../../support/worlds/engine-world.ts';
+import { EngineWorld, Server } from '../../../support/worlds/engine-world.ts';
 
 const THREE = ['h1', 'h2', 'h3'];
 const FOUR = [...THREE, 'h4'];
@@ -198,6 +200,113 @@ describe('the last copy in sync', () => {
     expect(asideOn(world, leader)).toEqual([expect.stringContaining('.kept/')]);
     expect(world.state.brokers.get(leader)!.kept).toMatchObject({ copies: 1, shards: ['stream:kv/0'] });
   });
+});
+
+describe('an unkind engine', () => {
+  function replace(
+    method: 'lead' | 'follow',
+    by: (server: Server, original: () => Promise<void>) => Promise<void>,
+  ) {
+    const original = Server.prototype[method];
+    const spy = vi.spyOn(Server.prototype, method).mockImplementation(function (this: Server, ...args) {
+      return by(this, () => original.apply(this, args));
+    });
+    onTestFinished(() => spy.mockRestore());
+  }
+
+  it.each([1, 2, 3, 4])(
+    'erases nothing if it restarts on old data while a follower fails, seed %i',
+    async (seed) => {
+      const world = await EngineWorld.open(THREE, { shards: 1 }, seed);
+      await world.advance(seed * 70);
+      const server = world.serverOf(world.row.leader)!;
+      world.serverOf(followerIn(world))!.process.kill();
+      await world.until('the first failure', () => world.warnings.length > 0);
+      server.process.kill();
+      server.log = server.log.slice(0, 10);
+      await world.advance(15_000);
+      expect(await world.findDamage()).toEqual([]);
+    },
+  );
+
+  it('is restarted if it hangs in a snapshot', async () => {
+    const world = await EngineWorld.open(THREE, { shards: 1 });
+    const follower = followerIn(world);
+    world.snapshotMs = 5_000;
+    world.loseFilesOfCopy(follower);
+    await world.advance(3_000);
+    world.serverOf(follower)!.isHung = true;
+    expect(await world.findDamage()).toEqual([]);
+    expect(world.warnings).toContainEqual(expect.stringContaining('follow has not called onProgress'));
+  });
+
+  it('leads with a copy that was filled again, although its follow has not returned', async () => {
+    const world = await EngineWorld.open(['h1', 'h2'], { shards: 1, replicationFactor: 2 });
+    const [{ leader }, follower] = [world.row, followerIn(world)];
+    replace('follow', (server, follow) => follow().then(() => sleep(server.process.clock, 8_000)));
+    world.loseFilesOfCopy(follower);
+    await world.until('its exit from the set', () => !world.row.inSync.includes(follower));
+    await world.until('its return', () => world.row.inSync.includes(follower));
+    world.killHost(leader);
+    await world.advance(10_000);
+    await expectWritesToGoOn(world);
+  });
+
+  it('is not handed a leadership again that it could not take', async () => {
+    const world = await EngineWorld.open(THREE, { shards: 3 });
+    const { leader: broken } = world.row;
+    let tries = 0;
+    replace('lead', (server, lead) =>
+      server.host === broken ? Promise.reject(new Error(`try ${++tries}`)) : lead(),
+    );
+    world.writeEveryMs = 500;
+    await world.advance(60_000);
+    world.serverOf(broken)!.process.kill();
+    await world.advance(120_000);
+    expect(tries).toBeLessThanOrEqual(world.rows.length);
+  });
+});
+
+it('a follower is set aside if its leader has restarted alone, perhaps on a snapshot of its disk', async () => {
+  const world = await EngineWorld.open(['h1', 'h2'], { shards: 1, replicationFactor: 2 });
+  const [{ leader }, follower] = [world.row, followerIn(world)];
+  const putBack = world.snapshotOf(leader);
+  await world.advance(3_000);
+  const { log } = world.serverOf(follower)!;
+  await world.outcome(world.agents.get(follower)!.copies!.close());
+  await world.advance(500);
+  world.killHost(leader);
+  putBack();
+  await world.startHost(leader);
+  await expectWritesToGoOn(world);
+  await world.startHost(follower);
+  await world.untilWhole();
+  expect(world.filesOf(follower).get(asideOn(world, follower)[0]!)).toEqual(expect.arrayContaining(log));
+});
+
+it('an abandoned shard begins empty, also on a broker whose copy cannot be opened', async () => {
+  const world = await EngineWorld.open(['h1'], { shards: 1, replicationFactor: 1 });
+  const hasLog = () =>
+    world
+      .filesOf('h1')
+      .below('data/copies')
+      .some((path) => path.endsWith('/log'));
+  world.failsToOpen = () => (hasLog() ? 'bad file format' : null);
+  world.isWriting = false;
+  world.serverOf('h1')!.process.kill();
+  await world.advance(10_000);
+  await world.call('shard.abandon', { shard: 'kv/0' });
+  await world.untilWhole();
+  expect([world.serverOf('h1')!.log, asideOn(world, 'h1').length]).toEqual([[], 1]);
+});
+
+it('a broker stops with the cause if the cluster cannot store the addresses of copies', async () => {
+  const world = await EngineWorld.open(['h1'], { shards: 1, replicationFactor: 1 });
+  const refusal = new EvenkeelError('upgrade_required', 'it needs cluster version 9');
+  const spy = vi.spyOn(BrokerClient.prototype, 'reportAddresses').mockRejectedValue(refusal);
+  onTestFinished(() => spy.mockRestore());
+  await world.call('resource.create', { name: 'other', shards: 1, replicationFactor: 1 });
+  expect(await world.outcome(world.agents.get('h1')!.copies!.stopped)).toBe(refusal);
 });
 
 it('a cluster that is restored from an old backup finds the writes that came later', async () => {

@@ -1,0 +1,41 @@
+// An engine may throw its copy away for the leader's. So before a copy that is out of sync follows, whatever the leader may lack is set aside.
+import { isAhead } from '../../../placement/model/shard/newest.ts';
+import type { WatchedAssignment } from '../../protocol/index.ts';
+import type { BrokerLog } from '../replica/log.ts';
+import type { BrokerView } from '../session/broker-view.ts';
+import { asLogPosition } from './comparison.ts';
+import type { Position } from './copy.ts';
+import type { CopyDirectory, Entry } from './directory.ts';
+
+const WHY = {
+  kept: 'the shard went on without writes of this copy: it is set aside until an operator deletes it',
+  inDoubt: 'the leader may lack writes of this copy: it is set aside for a day',
+  dropped: 'the copy is set aside for a day',
+};
+export type AsideReason = keyof typeof WHY;
+
+/** Remembers the processes with which a copy is in sync. */
+export function noteInSync(entry: Entry, { inSync }: WatchedAssignment, { brokers }: BrokerView): void {
+  entry.inSyncWith = inSync.map((id) => [id, brokers.get(id)?.incarnation ?? 0]);
+}
+
+/**
+ * Whether a leader may lack writes of a copy. Positions do not show that for a leader that went back in time and has written since.
+ * So a leader is also doubted if it has restarted since the copy was last in sync with it.
+ */
+export function isInDoubt(entry: Entry, leader: string, theirs: Position, { brokers }: BrokerView): boolean {
+  const hasRestarted = entry.inSyncWith.some(
+    ([id, was]) => id === leader && was !== brokers.get(id)?.incarnation,
+  );
+  return hasRestarted || isAhead(asLogPosition(entry.position), asLogPosition(theirs));
+}
+
+/** Moves the files of a closed copy away, and logs where they are. */
+export async function setAside(
+  { directory, log }: { readonly directory: CopyDirectory; readonly log: BrokerLog },
+  entry: Entry,
+  reason: AsideReason,
+): Promise<void> {
+  const path = await directory.setAside(entry, reason === 'kept');
+  log[reason === 'dropped' ? 'info' : 'warn']({ shard: entry.shard, path }, WHY[reason]);
+}
