@@ -35,7 +35,7 @@ import { ManagedCopy, type CopyHost } from './managed-copy.ts';
 import type { CopiesOptions } from './options.ts';
 import { rowOf } from './roles.ts';
 
-const DEFAULT_ANSWER_MS = 5_000;
+const DEFAULT_LIMITS = { answerMs: 5_000, roleMs: 30_000 };
 /** Calls that have waited this long count as stalled, ms. */
 const STALLED_MS = 2_000;
 const LOADED_POLL_MS = 100;
@@ -75,7 +75,7 @@ export class CopyBroker<C extends Copy> {
   #stopping: Promise<void> | null = null;
 
   constructor(options: CopiesOptions<C>, around: Surroundings) {
-    const { id, open, answerMs = DEFAULT_ANSWER_MS } = options;
+    const { id, open, answerMs = DEFAULT_LIMITS.answerMs, roleMs = DEFAULT_LIMITS.roleMs } = options;
     const { directory, log } = around;
     const { clock } = around.connecting;
     this.#id = id;
@@ -104,7 +104,7 @@ export class CopyBroker<C extends Copy> {
       self: id,
       clock: this.#awake,
       log,
-      answerMs,
+      limits: { answerMs, roleMs },
       client,
       directory,
       open,

@@ -2,7 +2,8 @@
 
 /**
  * How far a copy has come. It is stored and replicated with the data, and survives a restart. Of two copies, the one with the higher
- * `epoch`, or else the higher `end`, is ahead. An empty copy has the `end` 0.
+ * `epoch`, or else the higher `end`, is ahead. An empty copy has the `end` 0. It covers
+ * all that a leader's `progress` has counted for the copy.
  */
 export interface Position {
   /** The last epoch that `lead` or a write has stored. */
@@ -40,7 +41,7 @@ export interface Following {
   /** Aborts when the copy is to take another role. `follow` must then return or throw soon. */
   readonly signal: AbortSignal;
   /**
-   * Says how much of a snapshot has arrived, in any unit. A rise keeps a slow move from being abandoned. Call it at least every 30 s,
+   * Says how much of a snapshot has arrived, in any unit. A rise keeps a slow move from being abandoned. Call it within each `roleMs`,
    * even without a rise, or the engine counts as hung.
    */
   readonly onProgress: (done: number) => void;

@@ -3,22 +3,28 @@ import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import type { Copy, Following, Peer, Position, Progress } from './copy.ts';
 import { isCount } from './directory.ts';
 
-/** A change of role may restart a server, so it gets this many times `answerMs`. */
-const ROLE_LIMITS = 6;
 const MAX_ADDRESS_BYTES = 256;
 const METHODS = ['position', 'standBy', 'lead', 'follow', 'progress', 'close'] as const;
+
+/** The options `answerMs` and `roleMs`. */
+export interface Limits {
+  readonly answerMs: number;
+  readonly roleMs: number;
+}
 
 /** An open copy of the program, whose calls have time limits and whose answers are checked. A wrong offset could lose writes. */
 export class Engine<C extends Copy> {
   readonly copy: C;
   readonly #clock: Clock;
   readonly #answerMs: number;
+  readonly #roleMs: number;
 
   /** @param clock A clock that stands still while this process is paused. */
-  constructor(copy: C, clock: Clock, answerMs: number) {
+  constructor(copy: C, clock: Clock, { answerMs, roleMs }: Limits) {
     this.copy = copy;
     this.#clock = clock;
     this.#answerMs = answerMs;
+    this.#roleMs = roleMs;
   }
 
   /** Throws unless what `open` has returned is a copy. */
@@ -59,16 +65,16 @@ export class Engine<C extends Copy> {
   }
 
   standBy(): Promise<unknown> {
-    return this.#call('standBy', ROLE_LIMITS * this.#answerMs, () => this.copy.standBy());
+    return this.#call('standBy', this.#roleMs, () => this.copy.standBy());
   }
 
   lead(epoch: number): Promise<unknown> {
-    return this.#call('lead', ROLE_LIMITS * this.#answerMs, () => this.copy.lead(epoch));
+    return this.#call('lead', this.#roleMs, () => this.copy.lead(epoch));
   }
 
   /** Resolves with whether the copy follows. It may take any time while it calls `onProgress`, and its signal has not aborted. */
   async follow(leader: Peer, { signal, onProgress }: Following): Promise<boolean> {
-    const limitMs = ROLE_LIMITS * this.#answerMs;
+    const limitMs = this.#roleMs;
     let heardAtMs = this.#clock.now();
     const noteProgress = (done: number): void => {
       heardAtMs = this.#clock.now();

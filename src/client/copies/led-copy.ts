@@ -68,6 +68,7 @@ export class LedCopy implements Leadership, Waiter {
   /** The generation at which the last question to the engine began. Older offsets may be those of a disk that is gone. */
   #measuredAt = 0;
   #progressAtMs = 0;
+  #hasStoodBy = false;
   #isClosed = false;
 
   constructor({ before, ...options }: Options) {
@@ -99,6 +100,20 @@ export class LedCopy implements Leadership, Waiter {
       this.row.state === 'draining' ||
       [...this.#calls].some(({ offset }) => offset !== null)
     );
+  }
+
+  /** Whether the shard is fenced, and the destination and all other copies in sync have every write. */
+  get isDrained(): boolean {
+    const { state, move } = this.row;
+    const { inSync } = this.#state.row;
+    if (state !== 'draining' || move === null || !inSync.includes(move.to)) return false;
+    if (this.#hasStoodBy) return true;
+    const isQuiet = this.isIdle && this.#work.covered === this.#work.ended;
+    return isQuiet && this.#isMeasured && requiredCopies(this.#state).every((id) => isWhole(this.#state, id));
+  }
+
+  get hasStoodBy(): boolean {
+    return this.#hasStoodBy;
   }
 
   get needsOffsetReports(): boolean {
@@ -193,7 +208,7 @@ export class LedCopy implements Leadership, Waiter {
       this.#isMeasured && (candidates.get(id) ?? 0) >= this.#acknowledged;
     const change = setToReport(this.#state, this.#options.clock.now(), mayJoin);
     const inSync = change ?? this.#state.row.inSync;
-    const isDrained = this.#isDrained(inSync);
+    const isDrained = this.#hasStoodBy && change === null && this.isDrained;
     if (change === null && !isDrained) return null;
     this.#take({ type: 'recalled', acknowledged: Math.min(this.#acknowledged, this.#state.acknowledged) });
     this.#take({ type: 'reported', inSync });
@@ -205,6 +220,12 @@ export class LedCopy implements Leadership, Waiter {
     this.#answer();
   }
 
+  /** Notes that the engine of a drained shard stands by, so that the cluster may now be told. */
+  stoodBy(): void {
+    this.#hasStoodBy = true;
+    this.#options.onChange();
+  }
+
   /** Ends the epoch. The next leader may or may not have the writes of the calls that still wait. */
   close(): void {
     this.#isClosed = true;
@@ -213,7 +234,7 @@ export class LedCopy implements Leadership, Waiter {
   }
 
   get #isMeasured(): boolean {
-    return this.#measuredAt === this.#state.row.generation;
+    return !this.#hasStoodBy && this.#measuredAt === this.#state.row.generation;
   }
 
   /** Takes a follower's offset, and returns whether it has changed. */
@@ -244,14 +265,6 @@ export class LedCopy implements Leadership, Waiter {
         candidates.set(id, end ?? 0);
     }
     return candidates;
-  }
-
-  #isDrained(copies: readonly string[]): boolean {
-    const { state, move } = this.row;
-    if (state !== 'draining' || move === null || !copies.includes(move.to) || !this.#isMeasured) return false;
-    const isQuiet =
-      this.#work.covered === this.#work.ended && [...this.#calls].every(({ offset }) => offset !== null);
-    return isQuiet && copies.every((id) => isWhole(this.#state, id));
   }
 
   #take(event: InSyncEvent): void {

@@ -15,7 +15,7 @@ import { asLogPosition, BehindLeader, compare } from './comparison.ts';
 import { CopyCondition } from './condition.ts';
 import type { Copy, NewCopy, Position } from './copy.ts';
 import type { CopyDirectory, Entry } from './directory.ts';
-import { Engine, unlessAborted } from './engine.ts';
+import { Engine, unlessAborted, type Limits } from './engine.ts';
 import { LedCopy } from './led-copy.ts';
 import { DROP, roleOf, rowOf, STAND_BY, type Role } from './roles.ts';
 
@@ -32,7 +32,7 @@ export interface CopyHost<C extends Copy> {
   /** A clock that stands still while this process is paused. */
   readonly clock: Clock;
   readonly log: BrokerLog;
-  readonly answerMs: number;
+  readonly limits: Limits;
   readonly client: BrokerClient;
   readonly directory: CopyDirectory;
   readonly uncompared: UncomparedCopies;
@@ -212,7 +212,7 @@ export class ManagedCopy<C extends Copy> {
   }
 
   async #open(): Promise<number> {
-    const { clock, directory, answerMs, open, onOpened } = this.#host;
+    const { clock, directory, limits, open, onOpened } = this.#host;
     const { shard, slot } = this.entry;
     if (clock.now() < this.#atMs.reopen) return this.#atMs.reopen - clock.now();
     const path = await directory.prepare(this.entry);
@@ -224,7 +224,7 @@ export class ManagedCopy<C extends Copy> {
       this.#engine = new Engine(
         await open({ shard, directory: path, slot, name, signal, onProgress }),
         clock,
-        answerMs,
+        limits,
       );
     } catch (error) {
       if (signal.aborted) return 0;
@@ -280,8 +280,18 @@ export class ManagedCopy<C extends Copy> {
   async #lead(engine: Engine<C>, role: Role & { kind: 'lead' }): Promise<number> {
     const led = this.#leadership;
     if (led === null) return this.#takeOver(engine, role);
-    if (led instanceof BehindLeader) return EVERY_MS.check;
+    if (led instanceof BehindLeader || led.hasStoodBy) return EVERY_MS.check;
+    // An engine may write a last record when it steps down. The followers must still be there for it, or the histories would part.
+    if (led.isDrained) {
+      this.#has = null;
+      await engine.standBy();
+      this.#took(STAND_BY);
+      await this.#readPosition(engine);
+      led.stoodBy();
+      return 0;
+    }
     if (await led.measure((awaited) => engine.progress(awaited))) this.#noNews.reset();
+    if (led.isDrained) return 0;
     if (led.isAwaited) return this.#noNews.next() - NO_NEWS_MS.firstMs;
     return led.needsOffsetReports ? EVERY_MS.peer : EVERY_MS.check;
   }

@@ -34,8 +34,10 @@ export interface CopiesOptions<C extends Copy> extends ConnectionOptions {
   readonly maxShards?: number | undefined;
   /** The labels by which the constraints of resources select this broker. */
   readonly labels?: Readonly<Record<string, string>> | undefined;
-  /** How long `position` and `progress` may take, ms; 5,000 by default. `standBy` and `lead` get six times as long. */
+  /** How long `position` and `progress` may take, ms; 5,000 by default. */
   readonly answerMs?: number | undefined;
+  /** How long `standBy` and `lead` may take, and `follow` may go without a call of `onProgress`, ms; 30,000 by default. */
+  readonly roleMs?: number | undefined;
   /** With `true`, the shards of a crashed broker need not wait for its lease. Set it only if all reads and writes pass through `run`. */
   readonly reportDeath?: boolean | undefined;
   /** How long joining may take, ms; 10,000 by default. */
@@ -57,6 +59,7 @@ export const COPIES_RULES: Rules<CopiesOptions<Copy>> = {
   maxShards: wholeNumber(0),
   labels: OBJECT,
   answerMs: wholeNumber(100, 600_000),
+  roleMs: wholeNumber(100, 3_600_000),
   reportDeath: FLAG,
   timeoutMs: DURATION,
   log: withMethods('info', 'warn'),

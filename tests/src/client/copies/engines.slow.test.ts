@@ -37,6 +37,24 @@ describe('under traffic', () => {
     expect([world.warnings, asideOn(world, 'h1').length]).toEqual([[], 4]);
   });
 
+  it('in a hand-over the old leader stands by while its followers still follow', async () => {
+    const world = await EngineWorld.open(THREE, { shards: 1 });
+    const order: string[] = [];
+    const { leader } = world.row;
+    for (const host of THREE) {
+      const server = world.serverOf(host)!;
+      const standBy = server.standBy.bind(server);
+      const ms = host === leader ? 300 : 0;
+      server.standBy = () =>
+        sleep(server.process.clock, ms)
+          .then(standBy)
+          .then(() => void order.push(host));
+    }
+    await world.call('move.start', { shard: 'kv/0', role: 'leader', to: followerIn(world) });
+    await world.until('the hand-over', () => order.length === 3);
+    expect([order[0], await world.findDamage()]).toEqual([leader, []]);
+  });
+
   it('a snapshot that takes longer than moveStallMs is not abandoned', async () => {
     const world = await EngineWorld.open(FOUR, { shards: 1 });
     await world.call('placement.policy.set', { moveStallMs: 4_000 });
