@@ -236,7 +236,7 @@ n1  127.0.0.1:7501  yes
       '[+] hashes: members have the same state at the same index',
       '[+] stateSize: the state fills 1 % of its 419430400 bytes',
       '[+] leaders: every shard has a serving leader',
-      '[-] copies: 1 shard with too few in-sync copies; b1 is behind, b3 is behind; start missing brokers, or wait for new copies (docs/guides/brokers.md)',
+      '[-] copies: 1 shard with too few in-sync copies; b1 is behind, b3 is behind; if a copy stays behind, replace it: evenkeel move start SHARD --role follower --from b1 --to BROKER (docs/guides/brokers.md)',
       '[+] brokers: no broker with copies is missing',
       '[+] moves: no move keeps failing',
       '[+] paused: placement is not paused',
@@ -329,11 +329,17 @@ n1  127.0.0.1:7501  yes
     admin.node.serve('cluster.concerns', async () => concerns({ nowMs: atMs + 3_599_999 }));
     const { out } = await run('cluster health');
     expect(out).toContain('[-] moves: 1 shard avoids b3, where moves failed: check its log, then restart it');
-    harness.place({
-      step: 'abandon',
-      shard,
-      next: { ...next, failures: [...failures, { to: 'b2', times: 1, atMs }] },
-    });
+    const failAtB2 = (times) =>
+      harness.place({
+        step: 'abandon',
+        shard,
+        next: { ...next, failures: [...failures, { to: 'b2', times, atMs }] },
+      });
+    // A broker that has the shard in sync may merely have confirmed late, so one failure there blames nobody.
+    expect(inSync).toContain('b2');
+    failAtB2(1);
+    expect((await run('cluster health')).out).not.toContain('failed at several brokers');
+    failAtB2(2);
     expect((await run('cluster health')).out).toContain(
       `[-] moves: moves from ${leader} failed at several brokers: check its log and its disk (docs/guides/rebalancing.md)\n`,
     );
