@@ -2,6 +2,7 @@ import {
   compareStrings,
   hasWorkerLabel,
   isLive,
+  LabelIndex,
   mayHold,
   resourceKey,
   splitShard,
@@ -30,9 +31,6 @@ interface Tally {
   readonly row: { -readonly [K in keyof RulesRow]: RulesRow[K] };
 }
 
-/** How many resources one slice checks. It is low, since each may need a pass over all brokers. */
-const RESOURCES_PER_SLICE = 200;
-
 /** Returns a row for each resource with constraints or leader zones, sorted by key. */
 export const countRules = perRevisionInSlices(async (state, clock): Promise<RulesRow[]> => {
   const { policy } = state;
@@ -44,10 +42,10 @@ export const countRules = perRevisionInSlices(async (state, clock): Promise<Rule
   if (ruled.length === 0) return [];
   const brokers = new Map(state.brokers);
   const assignments = state.assignments.list();
-  const live = [...brokers.values()].filter(isLive);
+  const live = new LabelIndex([...brokers.values()].filter(isLive));
   const tallies = new Map<string, Tally>();
   const add = (rules: Resource): void => {
-    const fitting = rules.constraints ? live.filter((broker) => mayHold(broker, rules)).length : Infinity;
+    const fitting = rules.constraints ? live.fitting(rules).length : Infinity;
     const resource = resourceKey(rules);
     const isUnused = fitting === 0 && hasWorkerLabel(rules.constraints?.brokers);
     const brokersLacking = isUnused ? 0 : Math.max(0, rules.replicationFactor - fitting);
@@ -57,7 +55,7 @@ export const countRules = perRevisionInSlices(async (state, clock): Promise<Rule
       row: { resource, brokersLacking, misplaced: 0, ledElsewhere: 0 },
     });
   };
-  await inSlices(ruled, clock, add, RESOURCES_PER_SLICE);
+  await inSlices(ruled, clock, add);
   await inSlices(assignments, clock, ({ shard, leader, replicas }) => {
     const tally = tallies.get(splitShard(shard).resource);
     if (tally === undefined) return;

@@ -1,9 +1,8 @@
 import {
   compareShards,
   isLive,
-  mayHold,
+  LabelIndex,
   splitShard,
-  type Broker,
   type Resource,
   type ZonePolicy,
 } from '../../placement/model/index.ts';
@@ -24,9 +23,6 @@ export interface ZoneBreach {
   };
 }
 
-/** How many resources one slice checks. It is low, since each may need a pass over all brokers. */
-const RESOURCES_PER_SLICE = 200;
-
 /**
  * Finds the shards that break the zone policy `majority` or `zone`. Returns `null` if no resource with several copies
  * has either.
@@ -39,13 +35,10 @@ export const findZoneBreaches = perRevisionInSlices(async (state, clock): Promis
   if (zoned.length === 0) return null;
   const brokers = new Map(state.brokers);
   const assignments = state.assignments.list();
-  const live = [...brokers.values()].filter(isLive);
+  const live = new LabelIndex([...brokers.values()].filter(isLive));
   const rules = new Map<string, Rule>();
-  await inSlices(
-    zoned,
-    clock,
-    ([key, resource]) => rules.set(key, ruleOf(resource, resource.zonePolicy ?? usual, live)),
-    RESOURCES_PER_SLICE,
+  await inSlices(zoned, clock, ([key, resource]) =>
+    rules.set(key, ruleOf(resource, resource.zonePolicy ?? usual, live)),
   );
   const breaches = new Map<ZonePolicy, ZoneBreach>();
   await inSlices(assignments, clock, (row) => {
@@ -83,10 +76,10 @@ interface Rule {
  * Returns the limits that a zone policy sets for a resource. `majority` applies whatever zones exist, while
  * `zone` asks only for the zones that have a live broker.
  */
-function ruleOf(resource: Resource, policy: ZonePolicy, live: readonly Broker[]): Rule {
+function ruleOf(resource: Resource, policy: ZonePolicy, live: LabelIndex): Rule {
   const { replicationFactor } = resource;
   if (policy === 'majority') return { policy, mostInZone: Math.floor((replicationFactor - 1) / 2), span: 1 };
-  const zones = live.filter((broker) => mayHold(broker, resource)).map(({ id, zone }) => zone ?? `/${id}`);
+  const zones = live.fitting(resource).map(({ id, zone }) => zone ?? `/${id}`);
   return { policy, mostInZone: Infinity, span: Math.min(replicationFactor, new Set(zones).size) };
 }
 

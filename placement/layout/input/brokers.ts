@@ -1,12 +1,9 @@
 import {
   brokenConstraint,
-  compareStrings,
   constraintsRow,
-  hashText,
   hasWorkerLabel,
   isLive,
   isServing,
-  mayHold,
   whyLeadsNothing,
   whyNoNewCopies,
   whyNoNewLeaders,
@@ -16,7 +13,8 @@ import {
   type Ruled,
 } from '../../model/index.ts';
 import { deployAmong, LAST_PLACE, placeOf, tierOf, type Deploy } from '../../service/index.ts';
-import { NO_CAP, shares, type Shares } from './shares.ts';
+import { BrokerColumns } from './broker-columns.ts';
+import { shares, type Shares } from './shares.ts';
 
 /** The group of the live brokers that are alone in their zones. */
 export const SOLO = 0;
@@ -124,62 +122,59 @@ export class BrokerTable {
   readonly lacksWorkers: boolean;
   /** The constraints and leader zones that define this pool. It is `null` in the table of all brokers. */
   readonly #rules: Ruled | null;
-  readonly #hasWorkers: boolean;
+  readonly #columns: BrokerColumns;
   readonly #hasUnreachable: boolean;
   readonly #circumstances: Circumstances;
   readonly #pools = new Map<string, BrokerTable>();
-  readonly #index: ReadonlyMap<string, number>;
 
-  constructor(brokers: readonly Broker[], rules: Ruled | null = null, circumstances: Circumstances = {}) {
-    const rows = (this.rows = brokers.toSorted((a, b) => compareStrings(a.id, b.id)));
-    const column = (of: (row: Broker, b: number) => number, nowhere: number): Int32Array =>
-      new Int32Array([...rows.map(of), nowhere]);
+  /** @param brokers - the rows, or for a pool the columns of the table that it belongs to */
+  constructor(
+    brokers: readonly Broker[] | BrokerColumns,
+    rules: Ruled | null = null,
+    circumstances: Circumstances = {},
+  ) {
+    const columns = (this.#columns = brokers instanceof BrokerColumns ? brokers : new BrokerColumns(brokers));
+    const rows = (this.rows = columns.rows);
     this.nowhere = rows.length;
-    this.#index = new Map(rows.map((row, b) => [row.id, b]));
-    if (this.#index.size !== rows.length) throw new Error('two brokers have the same id');
-    this.weight = column((row) => row.weight, 1);
-    this.cap = column((row) => row.maxShards ?? NO_CAP, NO_CAP);
-    this.hash = column((row) => hashText(row.id), 0);
-    this.live = new Uint8Array(
-      column((row) => Number(isLive(row) && (rules === null || mayHold(row, rules))), 0),
-    );
-    this.serving = new Uint8Array(column((row) => Number(isServing(row)), 0));
-    const names = rows.map((row) => row.zone);
-    this.zone = column(({ zone }, b) => (zone === null ? b : names.indexOf(zone)), this.nowhere);
-    this.liveList = [...rows.keys()].filter((b) => this.live[b] === 1);
-    const members = rows.map((): number[] => []);
-    rows.forEach((row, b) => isLive(row) && members[this.zone[b]!]!.push(b));
-    this.zones = members
-      .map((zone) => zone.filter((b) => this.live[b] === 1))
-      .filter((zone) => zone.length > 0);
-    const solo = members.filter((zone) => zone.length === 1).flat();
-    this.groups = [solo, [this.nowhere], ...members.filter((zone) => zone.length > 1)];
+    this.weight = columns.weight;
+    this.cap = columns.cap;
+    this.hash = columns.hash;
+    this.serving = columns.serving;
+    this.zone = columns.zone;
+    this.groups = columns.groups;
+    const fitting = rules === null ? rows : columns.labels.fitting(rules);
+    this.liveList = fitting.filter(isLive).map(({ id }) => this.indexOf(id));
+    this.live = new Uint8Array(rows.length + 1);
+    this.takes = new Uint8Array(rows.length + 1);
     this.groupOf = this.counts();
-    this.groups.forEach((group, i) => group.forEach((b) => (this.groupOf[b] = i)));
-    this.excluded = members.flat().filter((b) => this.live[b] === 0);
-    for (const b of this.excluded) this.groupOf[b] = SOLO;
-    this.takes = this.live.map((live, b) => live & Number(whyNoNewCopies(rows[b]) === null));
+    this.groupOf[this.nowhere] = VACANT;
+    for (const b of this.liveList) {
+      this.live[b] = 1;
+      this.takes[b] = Number(whyNoNewCopies(rows[b]) === null);
+      this.groupOf[b] = columns.groupOf[b]!;
+    }
+    this.zones = columns.byZone(this.liveList);
+    this.excluded = columns.liveByZone.filter((b) => this.live[b] === 0);
     this.open = this.liveList.filter((b) => this.takes[b] === 1);
     this.openGroups = this.groups.map((group) =>
       group.filter((b) => this.takes[b] === 1 || b === this.nowhere),
     );
     this.closed = this.liveList.filter((b) => this.takes[b] === 0);
     this.#rules = rules;
-    this.#hasWorkers = rows.some(({ labels }) => hasWorkerLabel(labels));
-    this.#hasUnreachable = circumstances.needsNoLinks !== true && rows.some(({ unreachable }) => unreachable);
+    this.#hasUnreachable = circumstances.needsNoLinks !== true && columns.hasUnreachable;
     this.#circumstances = circumstances;
     const { nowMs } = circumstances;
     const isOfWorkers = rules !== null && hasWorkerLabel(rules.constraints?.brokers);
-    const workers = isOfWorkers ? rows.filter((row) => mayHold(row, rules)) : [];
+    const workers = isOfWorkers ? fitting : [];
     this.lacksWorkers = isOfWorkers && !workers.some(isServing);
     this.deploy = nowMs === undefined ? null : deployAmong(workers, nowMs);
     const place = (row: Broker): number =>
       this.#isUnreachable(row)
         ? UNREACHABLE_PLACE
         : placeOf(row, { deploy: this.deploy, isLate: circumstances.late?.has(row.id) === true });
-    this.late = new Uint8Array(column(place, 0));
+    this.late = new Uint8Array(columns.column(place, 0));
     this.leaderZones = rules?.leaderZones ?? [];
-    this.rank = column((row, b) => {
+    this.rank = columns.column((row, b) => {
       if (whyLeadsNothing(row) !== null) return RANK.barred;
       if (this.takes[b] === 0) return this.live[b] === 1 ? RANK.cordoned : RANK.leaving;
       return this.openRank(b);
@@ -195,12 +190,17 @@ export class BrokerTable {
     const { constraints = null, leaderZones: own } = resource;
     const needsNoLinks = resource.durable === false && this.#hasUnreachable;
     const leaderZones = own ?? policy.leaderZones ?? [];
-    if (constraints === null && leaderZones.length === 0 && !this.#hasWorkers && !needsNoLinks) return this;
+    if (constraints === null && leaderZones.length === 0 && !this.#columns.hasWorkers && !needsNoLinks)
+      return this;
     const key = JSON.stringify([constraints && constraintsRow(constraints), leaderZones, needsNoLinks]);
     if (!this.#pools.has(key))
       this.#pools.set(
         key,
-        new BrokerTable(this.rows, { constraints, leaderZones }, { ...this.#circumstances, needsNoLinks }),
+        new BrokerTable(
+          this.#columns,
+          { constraints, leaderZones },
+          { ...this.#circumstances, needsNoLinks },
+        ),
       );
     return this.#pools.get(key)!;
   }
@@ -275,12 +275,12 @@ export class BrokerTable {
   }
 
   find(id: string): number | undefined {
-    return this.#index.get(id);
+    return this.#columns.index.get(id);
   }
 
   /** @throws {Error} If the snapshot has no such broker; assignments never name one. */
   indexOf(id: string): number {
-    const b = this.#index.get(id);
+    const b = this.#columns.index.get(id);
     if (b === undefined) throw new Error(`the snapshot has no broker ${id}`);
     return b;
   }

@@ -56,14 +56,16 @@ export function waterFill(total: number, vessels: readonly Vessel[]): Float64Arr
  * to include every count that is that close to the share.
  */
 export function rounded(parts: Float64Array, tolerance = 0): Shares {
-  const exact = parts.map((part) => (Math.abs(part - Math.round(part)) < EPSILON ? Math.round(part) : part));
-  const floor = new Int32Array(exact.length);
-  const ceiling = new Int32Array(exact.length);
-  exact.forEach((part, b) => {
+  const exact = new Float64Array(parts.length);
+  const floor = new Int32Array(parts.length);
+  const ceiling = new Int32Array(parts.length);
+  for (let b = 0; b < parts.length; b++) {
+    const whole = Math.round(parts[b]!);
+    const part = (exact[b] = Math.abs(parts[b]! - whole) < EPSILON ? whole : parts[b]!);
     const slack = (part * tolerance) / 100;
     floor[b] = Math.min(Math.floor(part), Math.ceil(part - slack));
     ceiling[b] = Math.max(Math.ceil(part), Math.floor(part + slack));
-  });
+  }
   return { floor, ceiling, exact, rankPenalty: undefined };
 }
 
@@ -78,8 +80,12 @@ export function shares(
   brokers: { readonly live: Uint8Array; readonly weight: Int32Array; readonly cap: Int32Array },
 ): Shares {
   const { live, weight, cap } = brokers;
-  const vessels = Array.from(live, (may, b) => ({ weight: weight[b] || 1, least: 0, most: may * cap[b]! }));
-  return rounded(waterFill(total, vessels));
+  const among: number[] = [];
+  for (let b = live.indexOf(1); b >= 0; b = live.indexOf(1, b + 1)) among.push(b);
+  const vessels = among.map((b) => ({ weight: weight[b] || 1, least: 0, most: cap[b]! }));
+  const parts = new Float64Array(live.length);
+  waterFill(total, vessels).forEach((part, i) => (parts[among[i]!] = part));
+  return rounded(parts);
 }
 
 /**
@@ -90,8 +96,11 @@ export function shares(
  * @param rest - the open brokers' shares of everything that the closed brokers do not have
  */
 export function beside(closed: readonly number[], usual: Shares, rest: Shares): Shares {
-  const sum = (values: Int32Array | Float64Array): number =>
-    [...values].reduce((all, n) => all + n, 0) - closed.reduce((all, b) => all + values[b]!, 0);
+  const sum = (values: Int32Array | Float64Array): number => {
+    let all = 0;
+    for (let b = 0; b < values.length; b++) all += values[b]!;
+    return all - closed.reduce((held, b) => held + values[b]!, 0);
+  };
   const count = Math.round(sum(rest.exact));
   const kept = sum(usual.floor) <= count && count <= sum(usual.ceiling) ? usual : rest;
   const floor = kept.floor.slice();

@@ -96,15 +96,23 @@ export class Balance {
 
   #leftOut(): LeftOut[] {
     const counts = this.#brokers.rows.map(() => new Map<string, number>());
-    const present = new Set(this.#present);
+    const count = (b: number, reason: string, resources: number): void => {
+      if (resources > 0) counts[b]!.set(reason, (counts[b]!.get(reason) ?? 0) + resources);
+    };
+    // A broker has the same reason in all pools that it is not in, so those are counted by subtraction.
+    const inPools = this.#brokers.counts();
+    let all = 0;
     for (const [pool, resources] of this.#pools) {
+      all += resources;
       const leading = new Set(pool.leading);
-      counts.forEach((byReason, b) => {
-        if (leading.has(b)) return;
-        const reason = whyLeftOut(pool, b, present.has(b));
-        byReason.set(reason, (byReason.get(reason) ?? 0) + resources);
-      });
+      for (const b of pool.liveList) {
+        inPools[b]! += resources;
+        if (!leading.has(b)) count(b, whyNotLeading(pool, b), resources);
+      }
     }
+    const present = new Set(this.#present);
+    for (const b of counts.keys())
+      count(b, whyNotInPool(this.#brokers, b, present.has(b)), all - inPools[b]!);
     return counts.flatMap((byReason, b) =>
       [...byReason.keys()]
         .sort()
@@ -113,10 +121,13 @@ export class Balance {
   }
 }
 
-function whyLeftOut(pool: BrokerTable, b: number, isPresent: boolean): string {
+function whyNotInPool(brokers: BrokerTable, b: number, isPresent: boolean): string {
+  if (isLive(brokers.rows[b])) return 'constraints';
+  return brokers.serving[b] === 1 && !isPresent ? 'drained' : brokers.lifecycle(b);
+}
+
+function whyNotLeading(pool: BrokerTable, b: number): string {
   const row = pool.rows[b]!;
-  if (!isLive(row)) return pool.serving[b] === 1 && !isPresent ? 'drained' : pool.lifecycle(b);
-  if (pool.live[b] === 0) return 'constraints';
   if (pool.rank[b] === RANK.unreachable) return 'unreachable';
   return whyNoNewCopies(row) ?? (row.damping === undefined ? 'leader_zones' : 'damping');
 }
