@@ -1,4 +1,5 @@
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
+import { mapAwaitedInSlices } from '../platform/slices.ts';
 import { METRICS } from './list/index.ts';
 import { knownSeries, MS_PER_SECOND, type Metric } from './metric.ts';
 import type { ProcessMetrics } from './process.ts';
@@ -17,23 +18,28 @@ export interface Metrics {
 export function createMetrics(sources: Sources & { readonly ofProcess: ProcessMetrics | null }): Metrics {
   const registry = new Registry();
   registry.setDefaultLabels({ node: sources.node.nodeId });
-  const updates = Object.values(METRICS).flatMap((group) =>
-    group.map((metric) => start(metric, registry, sources)),
+  const started = Object.values(METRICS).flatMap((group) =>
+    group.map((metric) => ({ name: fullName(metric), update: start(metric, registry, sources) })),
   );
   return {
     contentType: registry.contentType,
     exposition: async () => {
       const figures = await scrape(sources);
-      for (const update of updates) update(figures);
-      return (await registry.metrics()) + ((await sources.ofProcess?.exposition()) ?? '');
+      const texts = await mapAwaitedInSlices(started, sources.clock, ({ name, update }) => {
+        update(figures);
+        return registry.getSingleMetricAsString(name);
+      });
+      return `${texts.join('\n\n')}\n${(await sources.ofProcess?.exposition()) ?? ''}`;
     },
   };
 }
 
+const fullName = ({ name }: Metric): string => `evenkeel_${name}`;
+
 /** Registers a metric, and returns the function that prepares it for a scrape. */
 function start(metric: Metric, registry: Registry, sources: Sources): (figures: Scrape) => void {
-  const { name, help, labels = {} } = metric;
-  const options = { name: `evenkeel_${name}`, help, labelNames: Object.keys(labels), registers: [registry] };
+  const { help, labels = {} } = metric;
+  const options = { name: fullName(metric), help, labelNames: Object.keys(labels), registers: [registry] };
   if (metric.type === 'histogram') {
     const times = new Histogram({ ...options, buckets: [...metric.buckets] });
     for (const series of knownSeries(metric)) times.zero(series);

@@ -1,6 +1,8 @@
 import type { Clock } from './clock.ts';
 
-/** Rows per slice: two or three milliseconds of counting. */
+/** How long a slice may hold the thread. One row can cost a thousand times as much as another. */
+const SLICE_MS = 5;
+/** The most rows in a slice. Virtual time stands still during work, and a simulation must interleave it too. */
 const ROWS_PER_SLICE = 2_000;
 
 /** Resolves in a later turn of the event loop, so that long work lets other work run. */
@@ -15,10 +17,31 @@ export async function inSlices<Row>(
   each: (row: Row) => void,
   rowsPerSlice = ROWS_PER_SLICE,
 ): Promise<void> {
-  for (let at = 0; at < rows.length; at += rowsPerSlice) {
+  for (let at = 0; at < rows.length;) {
     if (at > 0) await nextTurn(clock);
-    for (const row of rows.slice(at, at + rowsPerSlice)) each(row);
+    const end = Math.min(rows.length, at + rowsPerSlice);
+    const deadline = clock.now() + SLICE_MS;
+    do each(rows[at++]!);
+    while (at < end && clock.now() < deadline);
   }
+}
+
+/** Like `rows.map(to)` for a `to` that returns a promise, although it only computes. */
+export async function mapAwaitedInSlices<Row, T>(
+  rows: readonly Row[],
+  clock: Clock,
+  to: (row: Row) => Promise<T>,
+): Promise<T[]> {
+  const mapped: T[] = [];
+  let deadline = clock.now() + SLICE_MS;
+  for (const row of rows) {
+    if (clock.now() >= deadline) {
+      await nextTurn(clock);
+      deadline = clock.now() + SLICE_MS;
+    }
+    mapped.push(await to(row));
+  }
+  return mapped;
 }
 
 /** Like `rows.map(to)`, in slices. */

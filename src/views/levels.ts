@@ -5,9 +5,7 @@ import { inSlices } from '../platform/slices.ts';
 import { perRevisionInSlices } from './per-revision.ts';
 import { countShares } from './shares.ts';
 
-/** How many broker names one slice writes, which takes two or three milliseconds. */
-const NAMES_PER_SLICE = 5_000;
-/** Resources per slice when comparing brokers. */
+/** The most resources in a slice when comparing brokers. */
 const SPREADS_PER_SLICE = 500;
 
 export interface SpreadFigures extends Omit<Levels, 'leaders' | 'leadersTotal' | 'copiesTotal'> {
@@ -34,7 +32,6 @@ export const countLevels = perRevisionInSlices(async (state, clock): Promise<Lev
     table.resources.sort(compareStrings),
     clock,
     (key) => (leaders[key] = byId(table.counts(key)[0])),
-    Math.max(1, Math.floor(NAMES_PER_SLICE / Math.max(1, shown.length))),
   );
   const [led, copies] = table.counts(null);
   const bytes = table.bytes && { bytesTotal: byId(table.bytes) };

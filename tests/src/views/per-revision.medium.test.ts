@@ -12,13 +12,14 @@ import { HarnessNode } from '../../support/fakes/admin-node.ts';
 import { openGuard } from '../../support/fakes/open-guard.ts';
 import { Harness, importOf } from '../apply/harness.ts';
 import { assignment, importedBroker, replicated, staged } from '../../support/rows.ts';
-import { inSlices } from '../../../src/platform/slices.ts';
+import { inSlices, mapAwaitedInSlices } from '../../../src/platform/slices.ts';
 
-/** A clock whose turns come only when the test asks for them. */
+/** A clock that stands still, and whose turns come only when the test asks for them. */
 class Turns {
   readonly #waiting: (() => void)[] = [];
   readonly clock: Clock = {
     ...createSystemClock(),
+    now: () => 0,
     defer: (callback) => void this.#waiting.push(callback),
   };
 
@@ -54,6 +55,22 @@ describe('work in slices', () => {
     await done;
     expect(seen).toEqual(rows);
     expect(await turns.next()).toBe(false);
+  });
+
+  it.each([
+    ['inSlices', inSlices],
+    ['mapAwaitedInSlices', mapAwaitedInSlices],
+  ])('%s ends a slice by time, however few rows it has had', async (_, visit) => {
+    const turns = new Turns();
+    let now = 0;
+    const done = visit([1, 2, 3, 4, 5, 6], { ...turns.clock, now: () => now }, async () => (now += 3));
+    const seen = [];
+    do {
+      await new Promise((resolve) => setImmediate(resolve));
+      seen.push(now);
+    } while (await turns.next());
+    await done;
+    expect(seen).toEqual([6, 12, 18]);
   });
 
   it('runs once per revision for all callers, and again for the next revision', async () => {
