@@ -117,6 +117,8 @@ export type BrokerPush =
       readonly revision: number;
       readonly stamp?: string;
     }
+  /** The next snapshot has only these resources, which the watch follows from then on. */
+  | { readonly type: 'watch.extended'; readonly watchId: number; readonly resources: readonly string[] }
   | { readonly type: 'watch.resync'; readonly watchId: number };
 
 /** The fields of `register`, as a broker sends them. Fields with a default may be omitted. */
@@ -180,6 +182,7 @@ export interface BrokerAnswers {
     readonly discardUnsaved?: readonly string[];
   };
   readonly watch: { readonly watchId: number; readonly revision: number; readonly failoverMs?: number };
+  readonly extendWatch: Readonly<Record<string, never>>;
   readonly unwatch: Readonly<Record<string, never>>;
   readonly report: BrokerAnswers['confirm'] & {
     /** The shards of `discards` whose copies the broker must keep aside. */

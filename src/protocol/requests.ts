@@ -210,9 +210,11 @@ const copyAddress = message({
 /** Where a broker's own copy of a shard is reached, in a `report`. */
 export interface CopyAddressMessage extends z.output<typeof copyAddress> {}
 
+const resourceKeys = texts(isString, 'keys, such as stream:orders', MAX_WATCHED_RESOURCES);
+
 const watchFilter = message({
   broker: withDefault(string, null),
-  resources: optional(texts(isString, 'keys, such as stream:orders', MAX_WATCHED_RESOURCES)),
+  resources: optional(resourceKeys),
   otherBrokers: offSwitch,
   runs: flag,
 });
@@ -236,6 +238,7 @@ export const REQUESTS = {
     stamp,
     filter: optional(watchFilter),
   }).transform(({ filter, ...start }) => ({ ...start, broker: null, ...filter })),
+  extendWatch: message({ watchId: integer, resources: resourceKeys }),
   unwatch: message({ watchId: integer }),
   report: message({
     incarnation: integer,

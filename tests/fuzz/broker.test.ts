@@ -51,6 +51,7 @@ const REQUESTS = [
   { id: 7, type: 'leave', incarnation: 1, drain: true },
   { id: 20, type: 'shutdown', incarnation: 1, step: 'stopping' },
   { id: 21, type: 'report', incarnation: 1, shards: [], disk: 'slow' },
+  { id: 22, type: 'extendWatch', watchId: 1, resources: ['stream:s'] },
   { id: 8, type: 'unwatch', watchId: 1 },
 ] as const;
 

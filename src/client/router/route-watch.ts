@@ -48,14 +48,28 @@ interface Loaded {
  *
  * - `offline`: no connection is open.
  * - `loading`: a snapshot of `resources` has been requested, and `routes` has the parts that have arrived.
+ * - `extending`: the same, for a snapshot that adds `resources` to those that are loaded.
  * - `following`: the connection brings the changes of the loaded resources. A node may begin a new snapshot
  *   at any time.
  *
- * Invariants: `following` implies that something is loaded. Lookups never see the routes of `loading`.
+ * Invariants: `following` and `extending` imply that something is loaded. Lookups never see the routes of an
+ * incomplete snapshot.
  */
-type State =
-  | { readonly name: 'offline' | 'following' }
-  | { readonly name: 'loading'; readonly resources: ReadonlySet<string>; readonly routes: Routes };
+type State = { readonly name: 'offline' | 'following' } | Gathering;
+
+interface Gathering {
+  readonly name: 'loading' | 'extending';
+  readonly resources: ReadonlySet<string>;
+  readonly routes: Routes;
+}
+
+/** A watch that a node has accepted. */
+interface Accepted {
+  readonly connection: BrokerConnection;
+  readonly watchId: number;
+  /** Whether further resources have been requested, and their snapshot is not complete yet. */
+  awaitsExtension: boolean;
+}
 
 /**
  * Keeps the routes of the wanted resources current, over one connection to any node. While it is
@@ -71,6 +85,7 @@ export class RouteWatch {
   readonly #silence: ResettableTimer;
   #state: State = { name: 'offline' };
   #loaded: Loaded | null = null;
+  #accepted: Accepted | null = null;
   #openedAtMs = 0;
   #failures = 0;
 
@@ -85,6 +100,7 @@ export class RouteWatch {
         onPush: (push) => this.#take(push),
         onEnd: () => {
           this.#state = { name: 'offline' };
+          this.#accepted = null;
           this.#silence.clear();
         },
         onFailure: ({ error }) => this.#failed(error),
@@ -105,7 +121,7 @@ export class RouteWatch {
   /** Adds a resource to the watch, and returns it. */
   want(resource: string): string {
     this.#wanted.add(resource);
-    this.#options.clock.defer(() => this.#renewIfOutdated());
+    this.#options.clock.defer(() => this.#loadMissing());
     return resource;
   }
 
@@ -113,30 +129,45 @@ export class RouteWatch {
   suspect(): void {
     const { clock, endpoints } = this.#options;
     const isDue = endpoints.length > 1 && clock.now() - this.#openedAtMs >= SWITCH_MS;
-    if (isDue && this.#resumePosition() !== null) this.#link.renew();
+    if (isDue && this.#loaded?.position && this.#missing().length === 0) this.#link.renew();
   }
 
   close(): void {
     this.#link.close();
   }
 
-  /** Returns where a watch of all wanted resources can continue, or `null` if it needs a snapshot. */
-  #resumePosition(): HistoryPosition | null {
-    const isCovered = [...this.#wanted].every((resource) => this.covers(resource));
-    return isCovered ? (this.#loaded?.position ?? null) : null;
+  #missing(): string[] {
+    return [...this.#wanted].filter((resource) => !this.covers(resource));
   }
 
   /**
-   * Starts a new watch if a wanted resource is missing. A snapshot under way finishes first, so that a series
-   * of new resources cannot keep all of them from loading.
+   * Extends the watch by the wanted resources that it lacks. A snapshot under way finishes first, so all resources that
+   * are wanted meanwhile share the next request.
    */
-  #renewIfOutdated(): void {
-    if (this.#state.name === 'following' && this.#resumePosition() === null) this.#link.renew();
+  #loadMissing(): void {
+    if (this.#state.name !== 'following') return;
+    if (this.#loaded?.position === null) return this.#link.renew();
+    const accepted = this.#accepted;
+    if (accepted === null || accepted.awaitsExtension) return;
+    const resources = this.#missing();
+    if (resources.length === 0) return;
+    accepted.awaitsExtension = true;
+    const { connection, watchId } = accepted;
+    connection.request('extendWatch', { watchId, resources }, REQUEST_TIMEOUT_MS).catch(() => {
+      if (this.#accepted !== accepted) return;
+      // Nodes of 0.10.0 do not know the request, so a new watch loads all wanted resources. If the node has refused
+      // for another reason that lasts, that watch fails too, and its error is reported.
+      this.#reach(null);
+      this.#link.renew();
+    });
   }
 
   async #watch(connection: BrokerConnection, endpoint: string): Promise<void> {
-    const position = this.#resumePosition();
-    const resources = this.#loaded === null && this.#wanted.size === 0 ? [ALL_RESOURCES] : [...this.#wanted];
+    const loaded = this.#loaded;
+    const position = loaded?.position ?? null;
+    const wanted = loaded === null && this.#wanted.size === 0 ? [ALL_RESOURCES] : this.#wanted;
+    // A watch resumes only the loaded resources. It is extended by the others afterwards.
+    const resources = [...(loaded?.position ? loaded.resources : wanted)];
     this.#state = position === null ? this.#loading(resources) : { name: 'following' };
     this.#openedAtMs = this.#options.clock.now();
     this.#listen(connection, endpoint);
@@ -152,6 +183,9 @@ export class RouteWatch {
     this.failoverMs = answer.failoverMs ?? DEFAULT_FAILOVER_MS;
     this.#link.accepted();
     this.#failures = 0;
+    if (this.#link.current !== connection) return;
+    this.#accepted = { connection, watchId: answer.watchId, awaitsExtension: false };
+    this.#loadMissing();
   }
 
   /** Drops the connection once it has been silent for too long. */
@@ -166,6 +200,9 @@ export class RouteWatch {
     switch (push.type) {
       case 'watch.resync':
         if (this.#state.name === 'loading') this.#state = this.#loading(this.#state.resources);
+        return;
+      case 'watch.extended':
+        this.#state = { name: 'extending', resources: new Set(push.resources), routes: this.routes.branch() };
         return;
       case 'watch.snapshot':
         return this.#gather(push);
@@ -184,24 +221,35 @@ export class RouteWatch {
   }
 
   #gather(push: Extract<BrokerPush, { type: 'watch.snapshot' }>): void {
-    const state = this.#state.name === 'loading' ? this.#state : this.#loading(this.#loaded?.resources ?? []);
-    const { resources, routes } = state;
+    const state = 'routes' in this.#state ? this.#state : this.#loading(this.#loaded?.resources ?? []);
+    const { routes } = state;
     for (const resource of push.resources ?? []) routes.apply({ kind: 'resource', resource });
     for (const broker of push.brokers) routes.apply({ kind: 'broker', broker });
     for (const assignment of push.assignments) routes.apply({ kind: 'assignment', assignment });
     for (const run of push.runs ?? []) routes.addRun(run);
     this.#state = push.done ? { name: 'following' } : state;
     if (!push.done) return;
+    if (state.name === 'extending') this.#merge(state, positionOf(push));
+    else this.#replace(state, positionOf(push));
+    this.#loadMissing();
+    this.#options.onChange();
+  }
+
+  #merge({ resources, routes }: Gathering, position: HistoryPosition): void {
+    this.routes.merge(routes, resources);
+    this.#loaded = { resources: new Set([...(this.#loaded?.resources ?? []), ...resources]), position };
+    if (this.#accepted !== null) this.#accepted.awaitsExtension = false;
+  }
+
+  #replace({ resources, routes }: Gathering, position: HistoryPosition): void {
     routes.inherit(this.routes, (resource) => !resources.has(resource));
     this.routes = routes;
     // A snapshot of all resources is not followed further. The next connection watches only the resources in
     // use.
-    this.#loaded = { resources, position: resources.has(ALL_RESOURCES) ? null : positionOf(push) };
-    this.#renewIfOutdated();
-    this.#options.onChange();
+    this.#loaded = { resources, position: resources.has(ALL_RESOURCES) ? null : position };
   }
 
-  #loading(resources: Iterable<string>): Extract<State, { name: 'loading' }> {
+  #loading(resources: Iterable<string>): Gathering {
     return { name: 'loading', resources: new Set(resources), routes: new Routes(this.#options) };
   }
 

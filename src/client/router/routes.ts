@@ -78,7 +78,7 @@ interface Table {
 /** The leaders of the shards of some resources, with only the fields that a router needs. */
 export class Routes {
   readonly #tables = new Map<string, Table>();
-  readonly #brokers = new Map<string, { current: Leader | null }>();
+  #brokers = new Map<string, { current: Leader | null }>();
   readonly #namesCopies: boolean;
 
   constructor({ copies = false }: { readonly copies?: boolean | undefined } = {}) {
@@ -189,6 +189,19 @@ export class Routes {
     const broker = this.#broker(leader);
     table.isExclusive = exclusive !== false;
     shards.forEach((shard, at) => setRoute(table, shard, broker, epochs[at] ?? 0));
+  }
+
+  /** Returns routes without resources that share these brokers. Further resources are loaded into them. */
+  branch(): Routes {
+    const branch = new Routes({ copies: this.#namesCopies });
+    branch.#brokers = this.#brokers;
+    return branch;
+  }
+
+  /** Replaces the routes of some resources with those of a branch. A resource that the branch lacks is removed. */
+  merge(branch: Routes, resources: Iterable<string>): void {
+    for (const resource of resources) this.#tables.delete(resource);
+    this.inherit(branch, () => true);
   }
 
   /** Takes over the routes of those resources of an earlier view that `isKept` selects. */

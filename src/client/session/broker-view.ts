@@ -44,6 +44,9 @@ export class BrokerView {
       case 'watch.resync':
         this.#gathering = null;
         return null;
+      case 'watch.extended':
+        // Only routers extend their watches.
+        return null;
       case 'watch.progress':
         this.revision = Math.max(this.revision, push.revision);
         return null;

@@ -8,6 +8,8 @@ export interface ShardRows<Row> {
   has(shard: string): boolean;
   /** Returns a new list of the current values, grouped by resource and sorted by shard number. */
   list(): Row[];
+  /** Returns a new list of the values of one resource, sorted by shard number. */
+  listOf(resource: string): Row[];
 }
 
 /** The upper limit of shard numbers, exclusive. */
@@ -77,6 +79,13 @@ export class ShardMap<Value> implements ShardRows<Value> {
     return all;
   }
 
+  /** @param before The earlier values of some shards, as for `listBefore`. */
+  listOf(resource: string, before?: ShardMap<Value | null>): Value[] {
+    const values: Value[] = [];
+    this.#fillWith(resource, values, 0, before);
+    return values;
+  }
+
   /**
    * Returns the values as they were before some writes.
    *
@@ -86,13 +95,19 @@ export class ShardMap<Value> implements ShardRows<Value> {
   listBefore(before: ShardMap<Value | null>, size: number): Value[] {
     const all = new Array<Value>(size);
     let at = 0;
-    for (const resource of new Set([...this.#pages.keys(), ...before.#pages.keys()])) {
-      const pages = this.#pages.get(resource) ?? [];
-      const written = before.#pages.get(resource) ?? [];
-      for (let page = 0; page < Math.max(pages.length, written.length); page++)
-        at = fill(all, at, overwritten(pages[page], written[page]));
-    }
+    for (const resource of new Set([...this.#pages.keys(), ...before.#pages.keys()]))
+      at = this.#fillWith(resource, all, at, before);
     return all;
+  }
+
+  /** Copies the values of a resource into `all` from index `from` on. Returns the index after the last. */
+  #fillWith(resource: string, all: Value[], from: number, before?: ShardMap<Value | null>): number {
+    const pages = this.#pages.get(resource) ?? [];
+    const written = (before && before.#pages.get(resource)) ?? [];
+    let at = from;
+    for (let page = 0; page < Math.max(pages.length, written.length); page++)
+      at = fill(all, at, overwritten(pages[page], written[page]));
+    return at;
   }
 
   /**

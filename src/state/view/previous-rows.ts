@@ -92,4 +92,8 @@ export class PreviousShards<Row> implements FrozenRows<string, Row>, ShardRows<R
   list(): Row[] {
     return this.#now.listBefore(this.#before, this.size);
   }
+
+  listOf(resource: string): Row[] {
+    return this.#now.listOf(resource, this.#before);
+  }
 }

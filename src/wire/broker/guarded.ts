@@ -92,9 +92,14 @@ export const BROKER_REQUEST_ROLES = {
   watch: 'view',
   'watch (own shards)': 'broker',
   'watch (routes of services)': 'any',
+  extendWatch: 'view',
+  'extendWatch (routes of services)': 'any',
   unwatch: 'any',
   resolve: 'any',
-} as const satisfies Record<BrokerRequestType | 'watch (own shards)' | 'watch (routes of services)', Need>;
+} as const satisfies Record<
+  BrokerRequestType | 'watch (own shards)' | `${'watch' | 'extendWatch'} (routes of services)`,
+  Need
+>;
 
 /**
  * Returns what a request needs from its sender. Requests that name no broker act for the one that has
@@ -104,15 +109,17 @@ export function requiredRole(request: BrokerRequest, sender: Principal | null, s
   if (request.type === 'register') return brokerRole(request.broker.id);
   if (request.type === 'lastStart' || request.type === 'inventory' || request.type === 'replaced')
     return brokerRole(request.broker);
-  if (request.type !== 'watch') return BROKER_REQUEST_ROLES[request.type];
-  if (request.broker !== null && hasRole(sender, brokerRole(request.broker)))
+  if (request.type !== 'watch' && request.type !== 'extendWatch') return BROKER_REQUEST_ROLES[request.type];
+  if (request.type === 'watch' && request.broker !== null && hasRole(sender, brokerRole(request.broker)))
     return BROKER_REQUEST_ROLES['watch (own shards)'];
   // Any principal may watch the routes of services. A worker forwards requests by these routes, and `resolve`
   // would reveal them one by one anyway.
   const isService = (key: string): boolean => hasWorkerLabel(state.resources.get(key)?.constraints?.brokers);
   const { resources = [] } = request;
   return BROKER_REQUEST_ROLES[
-    resources.length > 0 && resources.every(isService) ? 'watch (routes of services)' : 'watch'
+    resources.length > 0 && resources.every(isService)
+      ? (`${request.type} (routes of services)` as const)
+      : request.type
   ];
 }
 

@@ -22,6 +22,8 @@ export function reachOfRequest(request: BrokerRequest, state: StateView): Reach 
       if (request.resources !== undefined)
         return request.resources.includes(ALL_RESOURCES) ? null : request.resources;
       return request.broker === null ? null : reachOfOwner(request.broker, state);
+    case 'extendWatch':
+      return request.resources;
     case 'heartbeat':
       // Workers copy no records, so limited credentials may not report on the links between brokers.
       if (request.links !== undefined || request.lostLeaders !== undefined) return null;

@@ -81,7 +81,7 @@ export class BrokerSession {
   readonly #connection: Connection;
   readonly #guarded: GuardedConnection;
   readonly #codec: BrokerCodec;
-  readonly #watches = new Map<number, { end(): void }>();
+  readonly #watches = new Map<number, Pick<BrokerWatch, 'extend' | 'end'>>();
   #lastWatchId = 0;
   #inFlight = 0;
   #heartbeatsInFlight = 0;
@@ -223,6 +223,8 @@ export class BrokerSession {
         return resolve(node, request);
       case 'watch':
         return this.#watch(request, authorization);
+      case 'extendWatch':
+        return this.#extendWatch(request, authorization);
       case 'unwatch':
         return this.#unwatch(request.watchId);
     }
@@ -360,6 +362,7 @@ export class BrokerSession {
     );
     // The watch is entered before the wait, so that waiting watches count towards the limit.
     this.#watches.set(watchId, {
+      extend: (resources) => watch.extend(resources),
       end() {
         release();
         watch.end();
@@ -377,14 +380,30 @@ export class BrokerSession {
     return { watchId, revision: watch.start(request.fromRevision), ...failover() };
   }
 
+  #extendWatch(
+    { watchId, resources }: Request<'extendWatch'>,
+    { quota }: Authorization,
+  ): BrokerAnswers['extendWatch'] {
+    const { state } = this.#host.node;
+    this.#requireWatch(watchId).extend(resources);
+    // For the rate limit, each shard that the node must send counts as one past revision.
+    quota.throttle?.chargeReplay(
+      resources.reduce((sum, key) => sum + (state.resources.get(key)?.shards ?? 0), 0),
+    );
+    return {};
+  }
+
   #unwatch(watchId: number): BrokerAnswers['unwatch'] {
-    const watch = this.#watches.get(watchId);
-    if (watch === undefined) {
-      throw new EvenkeelError('not_found', `this connection has no watch ${watchId}`);
-    }
+    const watch = this.#requireWatch(watchId);
     this.#watches.delete(watchId);
     watch.end();
     return {};
+  }
+
+  #requireWatch(watchId: number): Pick<BrokerWatch, 'extend' | 'end'> {
+    const watch = this.#watches.get(watchId);
+    if (watch === undefined) throw new EvenkeelError('not_found', `this connection has no watch ${watchId}`);
+    return watch;
   }
 
   #ask<K extends keyof BrokerServices>(service: K, params: ParamsOf<K>): Promise<AnswerOf<K>> {

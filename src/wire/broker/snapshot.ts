@@ -1,8 +1,14 @@
 import { splitShard } from '../../../placement/model/fields/names.ts';
 import { rowCause } from '../../../placement/model/shard/condition.ts';
 import type { BrokerPush, WatchedRun } from '../../protocol/index.ts';
-import { positionAt, rowsWithCopyOn, type AssignmentRow, type StateView } from '../../state/index.ts';
-import { matchesFilter, wantsBroker, wantsResource, type WatchFilter } from '../../watch/index.ts';
+import {
+  positionAt,
+  rowsWithCopyOn,
+  type AssignmentRow,
+  type ResourceRow,
+  type StateView,
+} from '../../state/index.ts';
+import { matchesFilter, wantsBroker, type WatchFilter } from '../../watch/index.ts';
 import { watchedAssignment, watchedBroker, watchedResource } from './rows.ts';
 
 /** The most rows in one message, about 100 KiB. */
@@ -23,14 +29,11 @@ export type SnapshotParts = Generator<SnapshotPush | null, never>;
  */
 export function* snapshotParts(state: StateView, filter: WatchFilter, watchId: number): SnapshotParts {
   const { revision } = state;
-  const { broker } = filter;
   const brokers = [...state.brokers.values()].filter((row) => wantsBroker(row, filter));
-  const wanted = filter.resources && [...state.resources].filter(([key]) => wantsResource(key, filter));
+  const wanted = filter.resources && resourcesNamed(state, filter.resources);
   const resources = wanted?.map(([, resource]) => watchedResource(resource));
   const runs = filter.runs === true ? new Runs(wanted ?? []) : undefined;
-  // A broker's rows are looked up through the index, unless it has more of them than one turn may handle.
-  const hasFew = broker !== undefined && (state.copies.get(broker) ?? 0) <= ROWS_AT_ONCE;
-  const all = hasFew ? rowsWithCopyOn(state, broker) : state.assignments.list();
+  const all = candidateRows(state, filter);
   const rows: AssignmentRow[] = [];
   for (let from = 0; from < all.length; from += ROWS_AT_ONCE) {
     if (from > 0) yield null;
@@ -55,6 +58,23 @@ export function* snapshotParts(state: StateView, filter: WatchFilter, watchId: n
       ...positionAt(state, revision),
     };
   }
+}
+
+function resourcesNamed(state: StateView, keys: ReadonlySet<string> | 'all'): [string, ResourceRow][] {
+  return [...(keys === 'all' ? state.resources.keys() : keys)].flatMap((key) => {
+    const resource = state.resources.get(key);
+    return resource === undefined ? [] : [[key, resource]];
+  });
+}
+
+/** Returns a list that includes all rows that the filter selects. */
+function candidateRows(state: StateView, { broker, resources }: WatchFilter): AssignmentRow[] {
+  // A broker's rows are looked up through the index, unless it has more of them than one turn may handle.
+  if (broker !== undefined && (state.copies.get(broker) ?? 0) <= ROWS_AT_ONCE)
+    return rowsWithCopyOn(state, broker);
+  if (typeof resources !== 'object') return state.assignments.list();
+  // V8 joins long lists many times faster with `concat` than with `flatMap`.
+  return ([] as AssignmentRow[]).concat(...[...resources].map((key) => state.assignments.listOf(key)));
 }
 
 type OpenRun = WatchedRun & { readonly shards: number[]; readonly epochs: number[] };

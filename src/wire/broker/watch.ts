@@ -4,6 +4,7 @@ import type { ControlNode, OpenWatch } from '../../node/index.ts';
 import type { Gate } from '../../platform/semaphore.ts';
 import { positionAt, type Change, type ChangeSet } from '../../state/index.ts';
 import { filterChanges, Replay, type FanOut, type Selection, type WatchFilter } from '../../watch/index.ts';
+import { extensionOf, type Extension } from './extension.ts';
 import { watchedChange } from './rows.ts';
 import type { SharedPushes, SnapshotReader } from './shared-pushes.ts';
 
@@ -55,7 +56,7 @@ export class BrokerWatch implements OpenWatch {
   readonly surface = 'broker';
   readonly #host: WatchHost;
   readonly #id: number;
-  readonly #filter: WatchFilter;
+  #filter: WatchFilter;
   readonly #replay: Replay;
   /** Every change up to this revision was sent. */
   #revision = 0;
@@ -67,7 +68,12 @@ export class BrokerWatch implements OpenWatch {
   #isWaiting = false;
   #ended = false;
   #snapshot: SnapshotReader | null = null;
-  readonly #snapshotTask = (): void => this.#sendSnapshot();
+  readonly #snapshotTask = (): void => this.#sendSnapshot(this.#filter);
+  #extension: Extension | null = null;
+  /** Whether `#extensionTask` waits at the gate, or has passed it and not left yet. */
+  #isExtending = false;
+  // The work is deferred, because the gate may open while the fan-out has delivered a revision to only some watches.
+  readonly #extensionTask = (): void => this.#host.clock.defer(() => this.#sendExtension());
 
   constructor(host: WatchHost, id: number, filter: WatchFilter) {
     this.#host = host;
@@ -101,11 +107,21 @@ export class BrokerWatch implements OpenWatch {
     return this.#revision;
   }
 
+  /**
+   * Adds resources to the watch. It sends a snapshot of only those, at a revision up to which it has sent all changes
+   * of the others, so that one revision still describes all that the watcher has.
+   */
+  extend(resources: readonly string[]): void {
+    this.#extension = extensionOf(this.#filter, [...(this.#extension?.resources ?? []), ...resources]);
+    this.#queueExtension();
+  }
+
   end(): void {
     this.#host.node.activity.watches.delete(this);
     this.#ended = true;
     this.#pause();
     this.#leaveGate();
+    this.#unqueueExtension();
     const { clock } = this.#host;
     if (this.#progress !== null) clock.clearTimeout(this.#progress);
     if (this.#poll !== null) clock.clearTimeout(this.#poll);
@@ -133,6 +149,34 @@ export class BrokerWatch implements OpenWatch {
         this.#resync();
       },
     });
+    this.#queueExtension();
+  }
+
+  /** Waits at the gate if an extension is due. The watch keeps sending changes meanwhile. */
+  #queueExtension(): void {
+    if (this.#extension === null || this.#isExtending || this.#unsubscribe === null) return;
+    this.#isExtending = true;
+    this.#host.gate.enter(this.#extensionTask);
+  }
+
+  #unqueueExtension(): void {
+    this.#isExtending = false;
+    this.#host.gate.leave(this.#extensionTask);
+  }
+
+  #sendExtension(): void {
+    const extension = this.#extension;
+    // A watch that has fallen behind queues again when it has caught up.
+    if (extension === null || this.#unsubscribe === null) return this.#unqueueExtension();
+    this.#pause();
+    if (this.#revision < this.#host.node.state.revision || this.#isFull()) {
+      this.#unqueueExtension();
+      return this.#whenRead(() => this.#follow());
+    }
+    this.#extension = null;
+    this.#filter = extension.extended;
+    this.#push({ type: 'watch.extended', watchId: this.#id, resources: [...extension.resources] });
+    this.#sendSnapshot(extension.missing, () => this.#unqueueExtension());
   }
 
   #pause(): void {
@@ -227,25 +271,29 @@ export class BrokerWatch implements OpenWatch {
   }
 
   /** Sends all rows of one revision in chunks as the watcher reads them, and then the changes since, from the ring. */
-  #sendSnapshot(): void {
+  #sendSnapshot(filter: WatchFilter, onSent?: () => void): void {
     const { state, feed } = this.#host.node;
     if (state.revision < this.#revision)
       throw new Error(`the state is at revision ${state.revision}, but ${this.#revision} was sent already`);
     const fromRevision = Math.max(this.#revision, feed.floor);
-    this.#snapshot = this.#host.shared.snapshot(state, this.#filter, { watchId: this.#id, fromRevision });
+    this.#snapshot = this.#host.shared.snapshot(state, filter, { watchId: this.#id, fromRevision });
     this.#revision = this.#snapshot.revision;
-    this.#sendPart();
+    this.#sendPart(onSent);
   }
 
-  #sendPart(): void {
+  #sendPart(onSent?: () => void): void {
     const part = this.#snapshot?.next();
     if (part === undefined) return;
-    if (part === null) return this.#host.clock.defer(() => this.#sendPart());
+    if (part === null) return this.#host.clock.defer(() => this.#sendPart(onSent));
     this.#host.push(part);
     // The gate is left in a later turn. Otherwise a queue of watchers that share a short snapshot would be
     // served in one deep recursion.
-    if (part.done) this.#host.clock.defer(() => this.#leaveGate());
-    this.#whenRead(() => (part.done ? this.#follow() : this.#sendPart()));
+    if (part.done)
+      this.#host.clock.defer(() => {
+        onSent?.();
+        this.#leaveGate();
+      });
+    this.#whenRead(() => (part.done ? this.#follow() : this.#sendPart(onSent)));
   }
 
   #armProgress(): void {

@@ -52,6 +52,8 @@ const BROKER_FIELDS: Readonly<Record<string, object>> = {
   inventory: { broker: 'b1', storeId: 's', brokers: [], resources: [], copies: [] },
   'watch (own shards)': { filter: { broker: 'b1' } },
   'watch (routes of services)': { filter: { resources: ['stream:jobs'] } },
+  extendWatch: { watchId: 99, resources: ['stream:s'] },
+  'extendWatch (routes of services)': { watchId: 99, resources: ['stream:jobs'] },
   unwatch: { watchId: 99 },
   shutdown: { incarnation: 1, step: 'stopping' },
   resolve: { resource: 'stream:s', shard: 0 },

@@ -16,6 +16,8 @@ it.each([
   ['watch', {}, 'view'],
   ['watch', { filter: { resources: ['stream:jobs'] } }, 'any'],
   ['watch', { filter: { resources: ['stream:jobs', 'stream:orders'] } }, 'view'],
+  ['extendWatch', { watchId: 1, resources: ['stream:jobs'] }, 'any'],
+  ['extendWatch', { watchId: 1, resources: ['stream:jobs', 'stream:orders'] }, 'view'],
   ['heartbeat', { incarnation: 1 }, 'broker'],
 ])('the request %s %j of broker b1 needs the role %s', (type, fields, need) => {
   expect(requiredRole(readRequest(type, fields), { ...ANONYMOUS, role: 'broker:b1' }, state.view)).toBe(need);

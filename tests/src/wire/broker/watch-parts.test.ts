@@ -14,6 +14,7 @@ const row = (n: number, owner = 'b1'): AssignmentRow => assignmentRow(`stream:s/
 
 function brief(push: BrokerPush): string {
   if (push.type === 'watch.resync') return 'resync';
+  if (push.type === 'watch.extended') return 'extended';
   if (push.type === 'watch.progress') return `progress ${push.revision}`;
   if (push.type === 'watch.changes')
     return `${push.revision}: ${push.changes.length}${push.more ? ' more' : ''}`;
