@@ -41,7 +41,7 @@ export const ACCESS_METRICS: readonly Metric[] = [
     'Requests of brokers that are counted instead of logged',
     'routine',
     'type',
-    ['heartbeat', 'report', 'confirm', 'watch', 'unwatch', 'resolve', 'lastStart'],
+    ['heartbeat', 'report', 'confirm', 'watch', 'extendWatch', 'unwatch', 'resolve', 'lastStart'],
   ),
   total(
     'audit_lost_lines_total',
