@@ -29,7 +29,9 @@ export async function follow(dev: Dev, results: readonly string[]): Promise<() =
     environment: { clock },
   } = dev;
   // The hot scene shows no minimum of moves, since that is proven only for counts.
-  const minimum = dev.topology.isHot ? null : (await client.call('placement.plan')).minimumLeaderMoves;
+  const minimum = dev.topology.isHot
+    ? null
+    : (await client.call('placement.plan', { omitZeros: true })).minimumLeaderMoves;
   const { revision: fromRevision, items } = await listShards(client, {});
   const counter = new MoveCounter(items, fromRevision);
   const before = counter.leaders();

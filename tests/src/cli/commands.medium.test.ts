@@ -476,6 +476,7 @@ describe('writes', () => {
   it('broker drain --wait prints progress and what blocks the drain', async () => {
     admin.node.harness.ok({ type: 'setPolicy', expectedRevision: null, patch: { paused: true } });
     admin.node.serve('placement.plan', async () => ({
+      levels: { leaders: {}, leadersTotal: {} },
       moves: [],
       steps: [],
       unplaceable: [],

@@ -93,8 +93,8 @@ function waitUntilServed(session: Session, key: string, shards: number): Promise
   return waitUntil(session, {
     until: `every shard of ${resourceText(key)} is served`,
     async check() {
-      const { items } = await client.call('placement.replication');
-      const left = items.find(({ resource }) => resource === key)?.leaderless;
+      const { items } = await client.call('placement.replication', { resource: key, omitLeaders: true });
+      const left = items[0]?.leaderless;
       if (left === undefined) throw new EvenkeelError('not_found', `${key} was deleted or renamed meanwhile`);
       return {
         done: left === 0,

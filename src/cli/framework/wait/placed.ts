@@ -52,7 +52,7 @@ export function waitUntilPlaced(session: Session, resources: readonly string[]):
       if (pending !== null) return { done: false, text: 'waiting for the next layout' };
       const work = workOf(status);
       if (!level) return { done: false, text: progressText(status), left: work.total - work.done };
-      const { items } = await client.call('placement.replication');
+      const { items } = await client.call('placement.replication', { omitLeaders: true });
       const open = items.filter(
         ({ resource, leaderless, short, misplaced = 0 }) =>
           keys.has(resource) && leaderless + short + misplaced > 0,

@@ -8,7 +8,7 @@ export async function waitingReasons(
   client: AdminClient,
   concerns: (shard: string) => boolean,
 ): Promise<string[]> {
-  const plan = await client.call('placement.plan');
+  const plan = await client.call('placement.plan', { omitZeros: true });
   const { waiting, unplaceable, paused, later } = plan;
   const rows = [...waiting, ...unplaceable].filter(({ shard }) => concerns(shard));
   const counts = new Map<string, number>();

@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ProgressLine } from '../../../../../src/cli/framework/output/progress.ts';
 import { AdminClient } from '../../../../../src/client/index.ts';
 import { CliWorld } from '../../../../support/worlds/cli-world.ts';
@@ -9,6 +9,21 @@ beforeEach(async () => {
 });
 
 describe('--wait', () => {
+  it.each([
+    ['stream create one --shards 2 --replication-factor 2 --wait', { resource: 'stream:one' }],
+    ['apply -f resources.yaml --yes --wait', {}],
+  ])('asks for no counts by resource and broker: %s', async (line, filter) => {
+    const call = vi.spyOn(AdminClient.prototype, 'call');
+    onTestFinished(() => call.mockRestore());
+    expect((await world.cli(line)).code).toBe(0);
+    const asked = (name: string) =>
+      call.mock.calls.filter(([method]) => method === name).map(([, params]) => params);
+    expect(asked('placement.replication')).not.toEqual([]);
+    for (const params of asked('placement.replication'))
+      expect(params).toEqual({ ...filter, omitLeaders: true });
+    for (const params of asked('placement.plan')) expect(params).toEqual({ omitZeros: true });
+  });
+
   it('of a move shows the copied records, and ends when the destination serves', async () => {
     await world.cli('placement pause');
     const lines: string[] = [];
