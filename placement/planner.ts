@@ -15,13 +15,17 @@ import {
   hasBalancedLeaders,
   isLive,
   namedObjective,
+  type AimRow,
   type Cause,
   type Findings,
   type Hold,
   type LayoutHeader,
   type PassResult,
+  type PendingEvent,
   type PlacementSnapshot,
   type Reports,
+  type WaitingRow,
+  type Why,
 } from './model/index.ts';
 import {
   advanceMovesInFlight,
@@ -39,6 +43,7 @@ import {
   vacancies,
   type Cluster,
   type MoveQueue,
+  type QueuedMove,
 } from './walk/index.ts';
 import { reliefMoves } from './service/index.ts';
 import {
@@ -147,10 +152,13 @@ export class Planner {
     // Moves for balance wait for events to settle, but not for a layout that is overdue because it was postponed.
     pass.followsOutdatedLayout = isOutdated && isPostponed && atMs <= pass.nowMs;
     const hold = holdOn(pass, header, isOutdated && !pass.followsOutdatedLayout);
-    startUrgentHandOvers(pass, adopted?.decided.aims ?? []);
-    replaceFailedCopies(pass, hold);
-    startMoves(pass, queue, hold, (entry) => this.#explainer(pass).why({ ...entry, shard: entry.row.shard }));
-    handOverAll(pass, reliefMoves(pass, events[0]?.atMs ?? Infinity));
+    takeSteps(pass, {
+      queue,
+      hold,
+      newAims: adopted?.decided.aims ?? [],
+      events,
+      why: (entry) => this.#explainer(pass).why({ ...entry, shard: entry.row.shard }),
+    });
     for (const deadlineMs of [atMs, memo?.expiresAtMs, header?.expiresAtMs]) pass.wakeAt(deadlineMs ?? 0);
     const awaitsLayout = isPostponed || events.length > 0;
     const stops = pass.stopped.count(queue);
@@ -170,6 +178,16 @@ export class Planner {
       nextDeadlineMs: pass.nextDeadlineMs,
     };
     return { result, queue, preview, explainer: () => this.#explainer(pass), isPostponed };
+  }
+
+  /**
+   * Returns what the last layout has found about a shard, such as that no broker can take it.
+   *
+   * @internal
+   */
+  findingsOf(shard: string): WaitingRow[] {
+    const { waiting, unplaceable, unspread } = this.#memo?.findings ?? NO_FINDINGS;
+    return [waiting, unplaceable, unspread].flatMap((rows) => rows.filter((row) => row.shard === shard));
   }
 
   /**
@@ -242,6 +260,25 @@ export class Planner {
   #explainer({ cluster, nowMs, reports }: Pass): Reasons {
     return (this.#reasons ??= reasons(cluster.snapshotAt(nowMs), reports.late));
   }
+}
+
+/** The layout that a pass follows. */
+interface Course {
+  readonly queue: MoveQueue;
+  readonly hold: Hold | null;
+  /** The aims that this pass writes. */
+  readonly newAims: readonly AimRow[];
+  /** The events that the layout does not answer. */
+  readonly events: readonly PendingEvent[];
+  readonly why: (entry: QueuedMove) => Why;
+}
+
+/** Starts the moves of a pass once its layout is known, the most urgent first. */
+export function takeSteps(pass: Pass, { queue, hold, newAims, events, why }: Course): void {
+  startUrgentHandOvers(pass, newAims);
+  replaceFailedCopies(pass, hold);
+  startMoves(pass, queue, hold, why);
+  handOverAll(pass, reliefMoves(pass, events[0]?.atMs ?? Infinity));
 }
 
 /** Whether the only reason for another layout is that new shards may fit by now. */

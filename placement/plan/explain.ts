@@ -1,17 +1,24 @@
-import { reasons } from '../layout/index.ts';
+import { PLACED, reasons } from '../layout/index.ts';
 import {
-  resourceKey,
-  splitShard,
   tooFewInSync,
   WAITS,
-  type Plan,
   type PlannedMove,
   type Reports,
   type PlacementSnapshot,
   type Step,
   type WaitingRow,
 } from '../model/index.ts';
-import { plan } from './plan.ts';
+import { holdOn, takeSteps } from '../planner.ts';
+import {
+  advanceMovesInFlight,
+  Cluster,
+  decideSettling,
+  Pass,
+  spreadSuspects,
+  vacancies,
+} from '../walk/index.ts';
+import { keptReasons } from './kept-reasons.ts';
+import { describeMove, planCluster } from './plan.ts';
 
 /** Why a shard is where it is, where it is going, and what it waits for. */
 export interface Explanation {
@@ -22,36 +29,74 @@ export interface Explanation {
   readonly moves: readonly PlannedMove[];
   /** The steps that the next pass would write for this shard. */
   readonly next: readonly Step[];
-  /** What the shard waits for: its entries in the plan's `waiting`, `unplaceable` and `unspread`. */
+  /** What the shard waits for. */
   readonly waiting: readonly WaitingRow[];
 }
 
 /**
- * Explains one shard. Returns `null` if the cluster has no such shard.
+ * Explains one shard by the stored layout, without computing another. So `waiting` lacks the findings of a
+ * layout, which `Planner.findingsOf` has. Returns `null` if the cluster has no such shard.
  *
- * @param known The plan of these rows, if the caller has it already.
+ * @param nowMs Cluster time, ms.
  */
 export function explainShard(
+  cluster: Cluster,
+  nowMs: number,
+  reports: Reports,
+  shard: string,
+): Explanation | null {
+  if (!cluster.hasShard(shard)) return null;
+  const explainer = keptReasons(cluster, nowMs, reports);
+  const { queue, facts } = cluster;
+  // Other shards take slots and capacity, so the pass decides their steps too. Nobody reads their reasons.
+  const pass = new Pass(cluster, nowMs, reports);
+  const vacant = vacancies(pass);
+  advanceMovesInFlight(pass, vacant);
+  spreadSuspects(pass, vacant);
+  const hold = holdOn(pass, facts.layout, decideSettling(cluster, facts.events, nowMs).isOutdated);
+  takeSteps(pass, {
+    queue,
+    hold,
+    newAims: [],
+    events: facts.events,
+    why: (entry) => (entry.row.shard === shard ? explainer.why({ ...entry, shard }) : PLACED),
+  });
+  const moves = queue.movesOf(shard).map((entry) => describeMove(pass, entry, { hold, explainer }));
+  const waiting = pass.waiting.get(shard);
+  return {
+    shard,
+    place: explainer.place(shard) ?? [],
+    moves,
+    next: pass.steps.filter((step) => step.shard === shard),
+    waiting: [...standingWaits(cluster, shard), ...(waiting === undefined ? [] : [waiting])],
+  };
+}
+
+/** Like `explainShard`, for a cluster file. No pass stores a layout for a file, so this computes a whole plan. */
+export function explainInFile(
   snapshot: PlacementSnapshot,
   reports: Reports,
   shard: string,
-  known?: Plan,
 ): Explanation | null {
   const place = reasons(snapshot).place(shard);
   if (place === null) return null;
-  const made = known ?? plan(snapshot, reports);
+  const cluster = new Cluster(snapshot);
+  const made = planCluster(cluster, snapshot, reports);
   const named = (row: { readonly shard: string }): boolean => row.shard === shard;
   const waiting = [
-    ...(snapshot.policy.paused ? [{ shard, reason: 'paused', detail: WAITS.paused }] : []),
-    ...refusedAppends(snapshot, shard),
+    ...standingWaits(cluster, shard),
     ...[...made.waiting, ...made.unplaceable, ...made.unspread].filter(named),
   ];
   return { shard, place, moves: made.moves.filter(named), next: made.steps.filter(named), waiting };
 }
 
-function refusedAppends({ assignments, resources }: PlacementSnapshot, shard: string): WaitingRow[] {
-  const row = assignments.find((each) => each.shard === shard);
-  const resource = resources.find((each) => resourceKey(each) === splitShard(shard).resource);
-  const detail = row && resource?.minInSync !== undefined ? tooFewInSync(row.inSync, resource) : null;
-  return detail === null ? [] : [{ shard, reason: 'too_few_in_sync', detail }];
+/** Returns the waits that follow from the rows alone: a pause, and too few copies for appends. */
+function standingWaits(cluster: Cluster, shard: string): WaitingRow[] {
+  const row = cluster.assignments.get(shard);
+  const resource = cluster.resourceOf(shard);
+  const detail = row && resource.minInSync !== undefined ? tooFewInSync(row.inSync, resource) : null;
+  return [
+    ...(cluster.facts.policy.paused ? [{ shard, reason: 'paused', detail: WAITS.paused }] : []),
+    ...(detail === null ? [] : [{ shard, reason: 'too_few_in_sync', detail }]),
+  ];
 }

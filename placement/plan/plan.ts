@@ -1,10 +1,11 @@
-import { measureLevels, reasons } from '../layout/index.ts';
+import { measureLevels, reasons, type Reasons } from '../layout/index.ts';
 import {
   compareShards,
   stopText,
   findZoneRisks,
   WAITS,
   writeStep,
+  type Hold,
   type Levels,
   type Plan,
   type PlannedMove,
@@ -54,29 +55,9 @@ function describe(pass: Pass, { result, queue, preview, explainer }: Run, snapsh
   const entries = [...pass.cluster.queue.lanes.flying, ...(preview?.queue ?? queue).list()];
   // A previewed layout is not decided yet, so all of its moves wait for the end of the settle time.
   const isPreviewed = preview !== null && preview.queue !== queue;
-  const stateOf = (entry: QueuedMove): PlannedMove['state'] => {
-    if (isInFlight(entry)) return 'in_flight';
-    if (starts(pass, entry)) return 'starts';
-    return isPreviewed ? 'settling' : (obstacleTo(pass, entry, hold) ?? 'slot');
-  };
-  const moves = entries.map((entry): PlannedMove => {
-    const { row, role, from, to, drops, reason, copied } = entry;
-    const move: Omit<PlannedMove, 'state' | 'why'> = {
-      shard: row.shard,
-      role,
-      from,
-      to,
-      drops,
-      reason,
-      copies: copied,
-    };
-    if (copied && row.sizeBytes !== undefined) Object.assign(move, { sizeBytes: row.sizeBytes });
-    const state = stateOf(entry);
-    const stop = isInFlight(entry) ? undefined : pass.stopped.by(entry);
-    if (stop !== undefined) pass.wait(row, stopWait(stop), stopText(stop));
-    if (state === 'awaits_approval') pass.wait(row, state, WAITS[state]);
-    return Object.assign(move, { state, why: explainer().why(move) });
-  });
+  const moves = entries.map((entry) =>
+    describeMove(pass, entry, { hold, isPreviewed, explainer: explainer() }),
+  );
   const waiting = [
     ...pass.waiting.values(),
     ...findings.waiting.filter(({ shard }) => !pass.waiting.has(shard)),
@@ -100,6 +81,35 @@ function describe(pass: Pass, { result, queue, preview, explainer }: Run, snapsh
       return (levels ??= withBytesAfter(measureLevels(snapshot), entries));
     },
   };
+}
+
+/** Returns a move with its state and its reason. If an operator holds the move up, its shard is listed as waiting. */
+export function describeMove(
+  pass: Pass,
+  entry: QueuedMove,
+  { hold, explainer, isPreviewed = false }: { hold: Hold | null; explainer: Reasons; isPreviewed?: boolean },
+): PlannedMove {
+  const stateOf = (): PlannedMove['state'] => {
+    if (isInFlight(entry)) return 'in_flight';
+    if (starts(pass, entry)) return 'starts';
+    return isPreviewed ? 'settling' : (obstacleTo(pass, entry, hold) ?? 'slot');
+  };
+  const { row, role, from, to, drops, reason, copied } = entry;
+  const move: Omit<PlannedMove, 'state' | 'why'> = {
+    shard: row.shard,
+    role,
+    from,
+    to,
+    drops,
+    reason,
+    copies: copied,
+  };
+  if (copied && row.sizeBytes !== undefined) Object.assign(move, { sizeBytes: row.sizeBytes });
+  const state = stateOf();
+  const stop = isInFlight(entry) ? undefined : pass.stopped.by(entry);
+  if (stop !== undefined) pass.wait(row, stopWait(stop), stopText(stop));
+  if (state === 'awaits_approval') pass.wait(row, state, WAITS[state]);
+  return Object.assign(move, { state, why: explainer.why(move) });
 }
 
 function withBytesAfter(levels: Levels, moves: readonly QueuedMove[]): Levels {

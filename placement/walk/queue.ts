@@ -116,6 +116,12 @@ export class MoveQueue {
     return [...drops, ...handOvers, ...copies].sort(inTurn);
   }
 
+  /** Returns the moves of one shard: the move in flight, and then the others in the order of `list`. */
+  movesOf(shard: string): QueuedMove[] {
+    const entries = this.#entries.get(shard) ?? [];
+    return entries.toSorted((a, b) => Number(b.index < 0) - Number(a.index < 0) || inTurn(a, b));
+  }
+
   /** Replaces the moves of a shard by those of its new row. */
   update(shard: string, row: Assignment | undefined): void {
     for (const entry of this.#entries.get(shard) ?? []) {

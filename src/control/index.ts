@@ -3,7 +3,7 @@ export type { ControlLog, ControlOptions } from './options.ts';
 export type { LastPlan } from './passes/results.ts';
 export type { PassStats } from './passes/stats.ts';
 export type { PlanSummary } from './planner/plan-summary.ts';
-export { InlinePlanner, type OpenPlan, type PlannerHost } from './planner/host.ts';
+export { InlinePlanner, takeSnapshot, type OpenPlan, type PlannerHost } from './planner/host.ts';
 export type { PlanInput } from './planner/messages.ts';
 export {
   checkTimings,

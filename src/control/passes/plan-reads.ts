@@ -1,5 +1,5 @@
 import type { Explanation } from '../../../placement/plan/index.ts';
-import type { Plan } from '../../../placement/model/index.ts';
+import type { Plan, WaitingRow } from '../../../placement/model/index.ts';
 import type { Postponement } from '../../node/index.ts';
 import type { PlanInput } from '../planner/messages.ts';
 import type { LongLayout, Prompt } from './long-layout.ts';
@@ -37,24 +37,39 @@ export class PlanReads {
         return { plan: { ...plan, unplaceable, unspread }, layout: state.layout };
       },
     );
-    const postponed = this.#options.gate?.().postponement ?? null;
+    const postponed = this.#postponement();
     return { ...answer, ...(postponed !== null && { postponed }) };
   }
 
-  plan(): Promise<Answer<FullPlan>> {
+  async plan(): Promise<Answer<FullPlan>> {
     const { host, state } = this.#options;
-    return this.#freshOrCurrent(
-      () => this.planNow(),
-      async () => ({ revision: state.revision, ...(await host.standingPlan(this.#input)) }),
-    );
+    const current = async (): Promise<FullPlan> => ({
+      revision: state.revision,
+      ...(await host.standingPlan(this.#input)),
+    });
+    // A fresh plan needs a layout of its own, which would take the CPU that a postponement is meant to save.
+    const postponed = this.#postponement();
+    return postponed === null
+      ? this.#longLayout.answer(() => this.planNow(), current)
+      : { value: await current(), postponed };
   }
 
-  explain(shard: string): Promise<Answer<Explanation | null>> {
+  /** Explains a shard by the stored layout, and adds what the last layout has found about the shard. */
+  async explain(shard: string): Promise<Answer<Explanation | null>> {
     const { host } = this.#options;
-    return this.#freshOrCurrent(
-      () => host.ask('explain', shard, this.#input),
-      () => host.ask('explainStanding', shard, this.#input),
-    );
+    const [explained, findings = []] = await Promise.all([
+      host.ask('explain', shard, this.#input),
+      host.findingsOf?.(shard, this.#input),
+    ]);
+    const isNew = ({ reason }: WaitingRow): boolean =>
+      !explained?.waiting.some((row) => row.reason === reason);
+    const { planningForMs } = this.#longLayout;
+    const postponed = this.#postponement();
+    return {
+      value: explained && { ...explained, waiting: [...explained.waiting, ...findings.filter(isNew)] },
+      ...(planningForMs !== null && { planningForMs }),
+      ...(postponed !== null && { postponed }),
+    };
   }
 
   /**
@@ -82,11 +97,7 @@ export class PlanReads {
     }
   }
 
-  /** A fresh answer needs a layout of its own, which would take the CPU that a postponement is meant to save. */
-  async #freshOrCurrent<T>(fresh: () => Promise<T>, current: () => Promise<T>): Promise<Answer<T>> {
-    const postponed = this.#options.gate?.().postponement ?? null;
-    return postponed === null
-      ? this.#longLayout.answer(fresh, current)
-      : { value: await current(), postponed };
+  #postponement(): Postponement | null {
+    return this.#options.gate?.().postponement ?? null;
   }
 }

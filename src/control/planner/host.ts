@@ -9,7 +9,7 @@ import {
 import { Planner } from '../../../placement/index.ts';
 import { plan } from '../../../placement/plan/index.ts';
 import { runCurrent, standingPlan } from '../../../placement/meanwhile/index.ts';
-import type { AimRow, Plan, PlacementSnapshot, Step } from '../../../placement/model/index.ts';
+import type { AimRow, Plan, PlacementSnapshot, Step, WaitingRow } from '../../../placement/model/index.ts';
 import type { StateView } from '../../state/index.ts';
 import { summarizePass, type PlanSummary } from './plan-summary.ts';
 import { answerQuestion, makeQuestion, type PlannerAnswers, type PlannerSubjects } from './questions.ts';
@@ -57,6 +57,8 @@ export interface PlannerHost {
     subject: PlannerSubjects[K],
     input: () => PlanInput,
   ): Promise<PlannerAnswers[K]>;
+  /** Returns what the layout of the last `plan` has found about a shard. It does not wait for the next layout. */
+  findingsOf?(shard: string, input: () => PlanInput): Promise<readonly WaitingRow[]>;
   /** Stops following the state, and rejects the open calls. Call it when the leader term ends. */
   stop(): void;
   /** Stops the host, and waits for its threads to end. Call it when the node stops. */
@@ -137,12 +139,13 @@ export class InlinePlanner implements PlannerHost {
     subject: PlannerSubjects[K],
     input: () => PlanInput,
   ): Promise<PlannerAnswers[K]> {
-    const { nowMs, reports } = input();
-    return answerQuestion(
-      takeSnapshot(this.#state, nowMs),
-      reports,
-      makeQuestion(kind, subject),
-    ) as PlannerAnswers[K];
+    const given = input();
+    const cluster = new Cluster(takeSnapshot(this.#state, given.nowMs));
+    return answerQuestion(cluster, given, makeQuestion(kind, subject)) as PlannerAnswers[K];
+  }
+
+  async findingsOf(shard: string): Promise<readonly WaitingRow[]> {
+    return this.#planner.findingsOf(shard);
   }
 
   stop(): void {}

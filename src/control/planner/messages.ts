@@ -1,4 +1,12 @@
-import type { AimRow, Assignment, Broker, Plan, Reports, Resource } from '../../../placement/model/index.ts';
+import type {
+  AimRow,
+  Assignment,
+  Broker,
+  Plan,
+  Reports,
+  Resource,
+  WaitingRow,
+} from '../../../placement/model/index.ts';
 import type { Facts, InterimResult, InterimScope } from '../../../placement/walk/index.ts';
 import type { PlannerQuestion } from './questions.ts';
 import type { PlanSummary } from './plan-summary.ts';
@@ -79,6 +87,7 @@ export interface PlannerCalls {
   standingPlan: PlannerCalls['fullPlan'];
   standingSummary: { params: PlannerFacts; answer: PlanSummary };
   question: { params: PlannerFacts & { readonly question: PlannerQuestion }; answer: unknown };
+  findings: { params: { readonly shard: string }; answer: readonly WaitingRow[] };
   /**
    * Takes the next rows of a plan's list. `left` is the number of rows that remain. Steps are sent as
    * `PackedSteps`.

@@ -4,6 +4,7 @@ import {
   operatorCancelAll,
   operatorMove,
   type Cancellations,
+  type Cluster,
   type MoveRequest,
   type OperatorAnswer,
 } from '../../../placement/walk/index.ts';
@@ -17,7 +18,6 @@ import {
   type PlacementSnapshot,
   type Scope,
 } from '../../../placement/model/index.ts';
-import { standingPlan } from '../../../placement/meanwhile/index.ts';
 import type { Intent, Preview } from '../../node/index.ts';
 
 /** The answers to operators' questions, by kind of question. */
@@ -29,8 +29,6 @@ export interface PlannerAnswers {
   abandon: string | null;
   /** `null` if the shard does not exist. */
   explain: Explanation | null;
-  /** Like `explain`, from the current layout. The name stays because a program's own `PlannerHost` receives it. */
-  explainStanding: Explanation | null;
   preview: Preview;
 }
 
@@ -41,7 +39,6 @@ export interface PlannerSubjects {
   cancelAll: Scope;
   abandon: string;
   explain: string;
-  explainStanding: string;
   preview: Intent;
 }
 
@@ -51,10 +48,12 @@ export type PlannerQuestion = {
 
 /** Returns the answer to an operator's question. Both planner hosts use it. */
 export function answerQuestion(
-  snapshot: PlacementSnapshot,
-  reports: Reports,
+  cluster: Cluster,
+  { nowMs, reports }: { readonly nowMs: number; readonly reports: Reports },
   question: PlannerQuestion,
 ): PlannerAnswers[keyof PlannerAnswers] {
+  if (question.kind === 'explain') return explainShard(cluster, nowMs, reports, question.subject);
+  const snapshot = cluster.snapshotAt(nowMs);
   switch (question.kind) {
     case 'move':
       return operatorMove(snapshot, reports, question.subject);
@@ -66,16 +65,12 @@ export function answerQuestion(
       return abandonRefusal(snapshot, reports, question.subject);
     case 'preview':
       return previewLayout(snapshot, reports, question.subject);
-    case 'explain':
-      return explainShard(snapshot, reports, question.subject);
-    case 'explainStanding':
-      return explainShard(snapshot, reports, question.subject, standingPlan(snapshot, reports));
   }
 }
 
 /** Whether the answer is itself a layout. The other questions are answered also in the middle of one. */
 export function needsLayout(kind: keyof PlannerSubjects): boolean {
-  return kind === 'explain' || kind === 'preview';
+  return kind === 'preview';
 }
 
 /** Joins a kind and its subject into one question. */

@@ -1,5 +1,5 @@
 import type { InterimResult, InterimScope } from '../../../placement/walk/index.ts';
-import type { Plan } from '../../../placement/model/index.ts';
+import type { Plan, WaitingRow } from '../../../placement/model/index.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import type { StateView } from '../../state/index.ts';
 import type { ChangeFeed } from '../../watch/index.ts';
@@ -10,7 +10,7 @@ import type { PlannerAnswers, PlannerSubjects } from './questions.ts';
 import { WorkerPlanner, type WorkerPlannerOptions } from './worker-planner.ts';
 
 /** The questions that only read. */
-const READS: ReadonlySet<keyof PlannerSubjects> = new Set(['explain', 'explainStanding', 'preview']);
+const READS: ReadonlySet<keyof PlannerSubjects> = new Set(['explain', 'preview']);
 /**
  * The thread for reads ends after this long without a read. An open console reads the plan at least once a
  * minute, so it keeps the thread alive.
@@ -69,6 +69,11 @@ export class SplitPlanner implements PlannerHost {
   ): Promise<PlannerAnswers[K]> {
     if (READS.has(kind)) return this.#read((host) => host.ask(kind, subject, input));
     return this.#writes.ask(kind, subject, input);
+  }
+
+  /** Only the thread of the passes has computed the stored layout. */
+  findingsOf(shard: string, input: () => PlanInput): Promise<readonly WaitingRow[]> {
+    return this.#writes.findingsOf(shard, input);
   }
 
   stop(): void {

@@ -1,7 +1,7 @@
 import type { Worker } from 'node:worker_threads';
 import type { Clock } from '../../platform/clock.ts';
 import type { InterimResult, InterimScope } from '../../../placement/walk/index.ts';
-import type { Plan } from '../../../placement/model/index.ts';
+import type { Plan, WaitingRow } from '../../../placement/model/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { StateView } from '../../state/index.ts';
 import type { ChangeFeed } from '../../watch/index.ts';
@@ -143,6 +143,11 @@ export class WorkerPlanner implements PlannerHost {
       input,
       (link, facts) => link.ask('question', { ...facts, question }) as Promise<PlannerAnswers[K]>,
     );
+  }
+
+  async findingsOf(shard: string, input: () => PlanInput): Promise<readonly WaitingRow[]> {
+    if (this.#successor !== null) return this.#successor.findingsOf?.(shard, input) ?? [];
+    return this.#queue('questions', input, (link) => link.ask('findings', { shard }));
   }
 
   /** Ends the thread with its copy of the state. The next leader term starts a new one. */

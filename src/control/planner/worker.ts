@@ -177,7 +177,9 @@ class PlannerThread {
       case 'standingSummary':
         return this.#summarizeCurrent(params);
       case 'question':
-        return answerQuestion(this.#snapshot(params), params.input.reports, params.question);
+        return answerQuestion(this.#latest(params), params.input, params.question);
+      case 'findings':
+        return this.#planner.findingsOf(params.shard);
       case 'rows':
         return this.#read(params);
     }
@@ -207,10 +209,9 @@ class PlannerThread {
     return { steps: steps.slice(0, MAX_INTERIM_STEPS), nextDeadlineMs };
   }
 
-  #summarizeCurrent({ input, facts }: PlannerFacts): PlannerCalls['standingSummary']['answer'] {
-    const cluster = this.#present ?? this.#cluster;
-    cluster.facts = facts;
-    return summarizePass(runCurrent(new Pass(cluster, input.nowMs, input.reports)).result);
+  #summarizeCurrent(params: PlannerFacts): PlannerCalls['standingSummary']['answer'] {
+    const { nowMs, reports } = params.input;
+    return summarizePass(runCurrent(new Pass(this.#latest(params), nowMs, reports)).result);
   }
 
   /** Makes a plan with all its lists, for an operator. */
@@ -220,7 +221,7 @@ class PlannerThread {
     make: (snapshot: PlacementSnapshot, reports: Reports) => Plan,
   ): PlannerCalls['fullPlan']['answer'] {
     this.#shown[kind] = null;
-    const made = make(this.#snapshot(facts), facts.input.reports);
+    const made = make(this.#latest(facts).snapshotAt(facts.input.nowMs), facts.input.reports);
     const { layout, pending, minimumLeaderMoves, nextDeadlineMs } = made;
     const { leaders, ...levels } = made.levels;
     const id = ++this.#lastId;
@@ -240,8 +241,11 @@ class PlannerThread {
     return { plan: id, rest: { layout, pending, minimumLeaderMoves, nextDeadlineMs, levels } };
   }
 
-  #snapshot({ input, facts }: PlannerFacts): PlacementSnapshot {
-    return { ...(this.#present ?? this.#cluster).snapshotAt(input.nowMs), ...facts };
+  /** Returns the rows with every change so far, and with the facts of the call. */
+  #latest({ facts }: PlannerFacts): Cluster {
+    const cluster = this.#present ?? this.#cluster;
+    cluster.facts = facts;
+    return cluster;
   }
 
   #read({ plan: id, list }: PlannerCalls['rows']['params']): PlannerCalls['rows']['answer'] {

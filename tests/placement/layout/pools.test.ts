@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Balance, layout, measureLevels } from '../../../placement/layout/index.ts';
-import { explainShard, plan } from '../../../placement/plan/index.ts';
+import { explainInFile, plan } from '../../../placement/plan/index.ts';
 import { operatorMove } from '../../../placement/walk/index.ts';
 import {
   withoutOptional,
@@ -43,7 +43,7 @@ describe('constraints', () => {
   const misplaced = cluster([SSD, {}, SSD, {}], ON_SSD, ['12']);
 
   it('move a copy without approval, and say why', () => {
-    const explained = explainShard(
+    const explained = explainInFile(
       { ...misplaced, policy: policy({ approval: 'rebalance' }) },
       NO_REPORTS,
       SHARD,

@@ -6,7 +6,7 @@ import {
   operatorMove,
   type MoveRequest,
 } from '../../../placement/walk/index.ts';
-import { explainShard } from '../../../placement/plan/index.ts';
+import { explainInFile } from '../../../placement/plan/index.ts';
 import type { Move, Assignment, Broker, Policy } from '../../../placement/model/index.ts';
 import { staged } from '../../support/rows.ts';
 import { assignment, broker, NO_REPORTS, resource, snapshot } from '../support/rows.ts';
@@ -205,15 +205,15 @@ describe('abandoning a log', () => {
   });
 });
 
-describe('explainShard', () => {
+describe('explainInFile', () => {
   it('describes where a shard is, what comes next and what it waits for', () => {
-    const explained = explainShard(at({ inSync: ['b1'] }, { factor: 4 }), NO_REPORTS, 'stream:s/0');
+    const explained = explainInFile(at({ inSync: ['b1'] }, { factor: 4 }), NO_REPORTS, 'stream:s/0');
     expect(explained?.place[0]).toContain('b1 leads and has confirmed it: it leads 1 of stream:s');
     expect(explained?.place).toContainEqual(
       expect.stringContaining('b2 (live, zone b) has a copy out of sync'),
     );
     expect(explained?.next).toMatchObject([{ step: 'join', to: 'b3', reason: 'restore' }]);
-    expect(explainShard(at(), NO_REPORTS, 'stream:s/7')).toBeNull();
+    expect(explainInFile(at(), NO_REPORTS, 'stream:s/7')).toBeNull();
   });
 
   it.each([
@@ -221,7 +221,7 @@ describe('explainShard', () => {
     [{ state: 'draining' }, 'accepts no writes (it is fenced'],
     [{ inSync: ['b2'] }, 'does not serve it (its copy is not in sync)'],
   ] as const)('explains why clients cannot use the shard: %j', (row, text) => {
-    expect(explainShard(at(row), NO_REPORTS, 'stream:s/0')?.place[0]).toContain(`b1 leads and ${text}`);
+    expect(explainInFile(at(row), NO_REPORTS, 'stream:s/0')?.place[0]).toContain(`b1 leads and ${text}`);
   });
 });
 

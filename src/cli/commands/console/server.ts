@@ -1,6 +1,6 @@
 import type { ClusterFile } from '../../../../placement/model/index.ts';
 import { Guard, OPEN_ACCESS, type Principal } from '../../../access/index.ts';
-import { Control, DEFAULT_BROKER_TIMINGS, InlinePlanner } from '../../../control/index.ts';
+import { Control, DEFAULT_BROKER_TIMINGS } from '../../../control/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { ClientListener } from '../../../node/index.ts';
 import { SILENT_LOGGER } from '../../../platform/logging/logger.ts';
@@ -10,6 +10,7 @@ import { VERSION } from '../../../version.ts';
 import { createAdminSurface } from '../../../wire/index.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { FileNode } from './file-node.ts';
+import { filePlanner } from './file-planner.ts';
 import { stateOfFile } from './file-state.ts';
 
 const READER: Principal = { name: 'reader', role: 'view', expiresAtMs: null, tokenId: null };
@@ -35,7 +36,7 @@ export async function serveFile(
     // The clock stands still, so that no shard seems to wait too long however long the file is shown.
     clock: { ...clock, now: () => 0 },
     timings: DEFAULT_BROKER_TIMINGS,
-    planner: new InlinePlanner(node.state),
+    planner: filePlanner(node.state),
     log: SILENT_LOGGER,
     isDryRun: true,
   });

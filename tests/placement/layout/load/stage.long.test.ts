@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { planFile, simulate, type ClusterFile, type Policy } from '../../../../placement/index.ts';
-import { explainShard } from '../../../../placement/plan/index.ts';
+import { explainInFile } from '../../../../placement/plan/index.ts';
 import { measureLoadRatios } from '../../../../placement/layout/index.ts';
 import { MAX_COUNTER } from '../../../../placement/model/index.ts';
 import { parseEvents } from '../../../../src/cluster-file/index.ts';
@@ -132,7 +132,7 @@ describe('a broker above the tolerance', () => {
   });
 
   it('is explained with its load', () => {
-    const { place, moves } = explainShard(snapshot(pair([50, 30, 20, 0])), NO_REPORTS, 'stream:s/1')!;
+    const { place, moves } = explainInFile(snapshot(pair([50, 30, 20, 0])), NO_REPORTS, 'stream:s/1')!;
     expect(place.at(-1)).toBe('its load is 30, and b1 carries a load of 80, 1.60 times its bound');
     expect(moves).toMatchObject([{ reason: 'load' }]);
   });

@@ -58,12 +58,12 @@ describe('WorkerPlanner', () => {
     const late = await sent((read) => host.plan(read));
     f.write({ type: 'createResource', resource: resource('more', 6, { replicationFactor: 3 }) });
     const interim = await sent((read) => host.interim('all', read));
-    const asked = await sent((read) => host.ask('explainStanding', 'stream:more/0', read));
+    const asked = await sent((read) => host.ask('explain', 'stream:more/0', read));
     Atomics.store(gate, 0, 1);
     Atomics.notify(gate, 0);
     expect((await interim.answer)?.steps.map(({ step }) => step)).toEqual(Array(6).fill('place'));
     const first = await Promise.race([late.answer, asked.answer]);
-    expect(first).toEqual(await inline.ask('explainStanding', 'stream:more/0', input));
+    expect(first).toEqual(await inline.ask('explain', 'stream:more/0', input));
     expect(await readAll(await late.answer)).toEqual(before);
     expect(plain(await host.standingPlan(input))).toEqual(plain(await inline.standingPlan(input)));
     expect(await host.standingSummary(input)).toEqual(await inline.standingSummary(input));
