@@ -4,6 +4,7 @@ export { layout, type ComputedLayout } from './layout.ts';
 export { leadersForLoad } from './load/alone.ts';
 export { loadText } from './load/texts.ts';
 export { toleranceToRatio, LoadCount, measureLoadRatios, type LoadRatios } from './load/ratios.ts';
+export { leaderRow, rowWithZeros, withZeros } from './report/leader-rows.ts';
 export { Balance, measureLevels } from './report/levels.ts';
 export { PLACED, reasons, type Reasons } from './report/reasons.ts';
 export {

@@ -38,19 +38,33 @@ export function plan(snapshot: PlacementSnapshot, reports: Reports): Plan {
 
 const isInFlight = (entry: QueuedMove): boolean => entry.index < 0;
 
-/** Like `plan`, for a `Cluster` that has already indexed the rows of the snapshot. */
-export function planCluster(cluster: Cluster, snapshot: PlacementSnapshot, reports: Reports): Plan {
+/**
+ * Like `plan`, for a `Cluster` that has already indexed the rows of the snapshot.
+ *
+ * @param measure Computes the levels, once the caller reads them.
+ */
+export function planCluster(
+  cluster: Cluster,
+  snapshot: PlacementSnapshot,
+  reports: Reports,
+  measure = measureLevels,
+): Plan {
   const pass = new Pass(cluster, snapshot.nowMs, reports);
-  return describe(pass, new Planner(cluster).run(pass), snapshot);
+  return describe(pass, new Planner(cluster).run(pass), snapshot, measure);
 }
 
 /** Like `plan`, for the current layout while the next one is computed. */
 export function standingPlan(snapshot: PlacementSnapshot, reports: Reports): Plan {
   const pass = new Pass(new Cluster(snapshot), snapshot.nowMs, reports);
-  return describe(pass, runCurrent(pass), snapshot);
+  return describe(pass, runCurrent(pass), snapshot, measureLevels);
 }
 
-function describe(pass: Pass, { result, queue, preview, explainer }: Run, snapshot: PlacementSnapshot): Plan {
+function describe(
+  pass: Pass,
+  { result, queue, preview, explainer }: Run,
+  snapshot: PlacementSnapshot,
+  measure: typeof measureLevels,
+): Plan {
   const { decided, steps, findings, hold, pending, nextDeadlineMs } = result;
   const entries = [...pass.cluster.queue.lanes.flying, ...(preview?.queue ?? queue).list()];
   // A previewed layout is not decided yet, so all of its moves wait for the end of the settle time.
@@ -75,10 +89,9 @@ function describe(pass: Pass, { result, queue, preview, explainer }: Run, snapsh
     minimumLeaderMoves:
       preview === null ? result.minimumLeaderMoves : preview.decided.header.minimumLeaderMoves,
     nextDeadlineMs,
-    // The levels are a table of resources by brokers, which can be large. So they are computed only if the
-    // caller reads them.
+    // Measuring the levels reads all rows, so it is done only if the caller reads them.
     get levels() {
-      return (levels ??= withBytesAfter(measureLevels(snapshot), entries));
+      return (levels ??= withBytesAfter(measure(snapshot), entries));
     },
   };
 }

@@ -17,7 +17,7 @@ import {
   raisedLosses,
   type ZoneRisk,
 } from '../model/index.ts';
-import { measureLevels } from '../layout/index.ts';
+import { measureLevels, withZeros } from '../layout/index.ts';
 import { plan, planCluster } from '../plan/plan.ts';
 import { Planner } from '../planner.ts';
 import type { Cluster } from '../walk/index.ts';
@@ -145,7 +145,7 @@ export function simulate(
       unplaceable,
       unspread,
       conflicts,
-      levels,
+      levels: withZeros(levels),
       ...(zoneRisks.length > 0 && { zoneRisks }),
       cluster: cluster.file(),
     };
@@ -174,7 +174,8 @@ export function planFile(file: ClusterFile): Plan & { readonly later: readonly D
   const snapshot = cluster.snapshot();
   const due = new DueLater(snapshot);
   if (due.needsAssignments) for (const row of snapshot.assignments) due.add(row);
-  return Object.assign(planCluster(cluster, snapshot, cluster.reports()), { later: due.list() });
+  const made = planCluster(cluster, snapshot, cluster.reports(), (rows) => withZeros(measureLevels(rows)));
+  return Object.assign(made, { later: due.list() });
 }
 
 function happen(cluster: WhatIfCluster, event: WhatIfEvent, number: number): WhatIfStep[] {

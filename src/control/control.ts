@@ -34,7 +34,7 @@ export class Control {
     checkTimings(options.timings);
     this.#options = options;
     this.#serveBrokers();
-    serveOperators(options.node, options.timings, () => this.leaderTerm());
+    serveOperators(options, () => this.leaderTerm());
   }
 
   start(): void {

@@ -1,16 +1,16 @@
 import { assignmentRow, protectionProblem, splitShard, type FinalAct } from '../../placement/model/index.ts';
 import type { OperatorAnswer } from '../../placement/walk/index.ts';
 import { type RowResult } from '../command/index.ts';
-import type {
-  BlockedPlacement,
-  Concerns,
-  ControlNode,
-  ExplainAnswer,
-  MoveAnswer,
-  MoveParams,
-  ParamsOf,
-  ShardParams,
-  BrokerContacts,
+import {
+  addZeros,
+  type BlockedPlacement,
+  type Concerns,
+  type ExplainAnswer,
+  type MoveAnswer,
+  type MoveParams,
+  type ParamsOf,
+  type ShardParams,
+  type BrokerContacts,
 } from '../node/index.ts';
 import { ERRORS, EvenkeelError, notFound, type ErrorCode } from '../errors.ts';
 import { shardIdOf, type AssignmentRow, type StateView } from '../state/index.ts';
@@ -22,6 +22,7 @@ import { isDurable } from './outages/unserved-shards.ts';
 import { toPlacementRow } from './placement-rows.ts';
 import { reportProgress, reportStatus } from './progress.ts';
 import type { LeaderTerm } from './leader-term.ts';
+import type { ControlOptions } from './options.ts';
 import { failoverMsAt, restoreWaitMs, usualWaitMs } from './leases/long-leases.ts';
 import type { BrokerTimings } from './leases/timings.ts';
 
@@ -42,8 +43,7 @@ const BLOCKING: ReadonlySet<string> = new Set([
  * params.
  */
 export function serveOperators(
-  node: ControlNode,
-  timings: BrokerTimings,
+  { node, timings, clock }: Pick<ControlOptions, 'node' | 'timings' | 'clock'>,
   leaderTerm: () => LeaderTerm,
 ): void {
   const { state } = node;
@@ -55,9 +55,9 @@ export function serveOperators(
     leaseMs: leaderTerm().lease().leaseMs,
     failoverMs: failoverMsAt(leaderTerm().nowMs(), timings, state),
   }));
-  node.serve('placement.plan', async () => {
+  node.serve('placement.plan', async ({ omitZeros = false }) => {
     const { value: plan, ...planning } = await leaderTerm().passes.reads.plan();
-    return { ...plan, ...planning };
+    return { ...plan, ...planning, levels: omitZeros ? plan.levels : await addZeros(plan.levels, clock) };
   });
   node.serve('placement.price', async (intent) => leaderTerm().passes.ask('preview', intent));
   node.serve('move.start', async (params) => startMove(leaderTerm(), state, params));

@@ -254,9 +254,10 @@ export interface BrokerContacts {
 export interface OperatorServices {
   'placement.status': (params: NoParams) => Promise<PlacementStatus>;
   'placement.progress': (params: NoParams) => Promise<PlacementProgress>;
-  'placement.plan': (
-    params: NoParams,
-  ) => Promise<Plan & Pick<PlacementStatus, 'planningForMs' | 'postponed'> & { readonly revision: number }>;
+  /** `levels.leaders` has zeros unless `omitZeros` is set, since a member of 0.10.0 passes the answer on as it is. */
+  'placement.plan': (params: {
+    readonly omitZeros?: boolean;
+  }) => Promise<Plan & Pick<PlacementStatus, 'planningForMs' | 'postponed'> & { readonly revision: number }>;
   'placement.price': (params: Intent) => Promise<Preview>;
   'cluster.concerns': (params: NoParams) => Promise<Concerns>;
   /** Cluster time, whole ms. */

@@ -1,5 +1,5 @@
 import type { Clock } from '../platform/clock.ts';
-import { Balance, type ShareTable } from '../../placement/layout/index.ts';
+import { Balance, leaderRow, type ShareTable } from '../../placement/layout/index.ts';
 import { compareStrings, resourceKey, type Levels } from '../../placement/model/index.ts';
 import { inSlices } from '../platform/slices.ts';
 import { perRevisionInSlices } from './per-revision.ts';
@@ -17,7 +17,8 @@ export interface SpreadFigures extends Omit<Levels, 'leaders' | 'leadersTotal' |
 }
 
 /**
- * Counts leaders and copies by resource and broker. A broker has a column if it is live or has a copy.
+ * Counts leaders and copies by resource and broker. A broker has totals if it is live or has a copy.
+ * `leaders` has no zeros.
  */
 export const countLevels = perRevisionInSlices(async (state, clock): Promise<Levels> => {
   const table = await countShares(state, clock);
@@ -31,7 +32,7 @@ export const countLevels = perRevisionInSlices(async (state, clock): Promise<Lev
   await inSlices(
     table.resources.sort(compareStrings),
     clock,
-    (key) => (leaders[key] = byId(table.counts(key)[0])),
+    (key) => (leaders[key] = leaderRow(table, key)),
   );
   const [led, copies] = table.counts(null);
   const bytes = table.bytes && { bytesTotal: byId(table.bytes) };

@@ -14,6 +14,7 @@ import {
 import { BrokerTable, RANK } from '../input/brokers.ts';
 import { outside } from '../input/shares.ts';
 import { leaderShares, memoized } from '../rules/targets.ts';
+import { leaderRow } from './leader-rows.ts';
 import { ShareTable } from './share-table.ts';
 
 /**
@@ -143,7 +144,7 @@ export function spreadOf(counts: Int32Array, among: readonly number[]): number {
   return Math.max(0, most - least);
 }
 
-/** Counts the leaders and copies of the current rows, and measures their balance. */
+/** Counts the leaders and copies of the current rows, and measures their balance. `leaders` has no zeros. */
 export function measureLevels(snapshot: PlacementSnapshot): Levels {
   const table = new ShareTable(snapshot);
   for (const row of snapshot.assignments) table.add(row);
@@ -154,7 +155,7 @@ export function measureLevels(snapshot: PlacementSnapshot): Levels {
   const [led, copies] = table.counts(null);
   const keys = table.resources.sort(compareStrings);
   return {
-    leaders: Object.fromEntries(keys.map((key) => [key, byId(table.counts(key)[0])])),
+    leaders: Object.fromEntries(keys.map((key) => [key, leaderRow(table, key)])),
     leadersTotal: byId(led),
     copiesTotal: byId(copies),
     ...(table.bytes && { bytesTotal: byId(table.bytes) }),

@@ -21,10 +21,7 @@ export const ROWS_PER_MESSAGE = 1_000;
  * `ROWS_PER_MESSAGE`, because these items are larger.
  */
 export const STEPS_PER_MESSAGE = 250;
-/**
- * The most counts of `Levels.leaders` in one message. Each resource has a count for every broker, and a
- * message always has at least one resource.
- */
+/** The most counts of `Levels.leaders` in one message. A message always has at least one resource. */
 export const COUNTS_PER_MESSAGE = 5_000;
 
 /** A planner's input besides the state. */

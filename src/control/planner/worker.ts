@@ -224,6 +224,7 @@ class PlannerThread {
     const made = make(this.#latest(facts).snapshotAt(facts.input.nowMs), facts.input.reports);
     const { layout, pending, minimumLeaderMoves, nextDeadlineMs } = made;
     const { leaders, ...levels } = made.levels;
+    const widest = Object.values(leaders).reduce((most, row) => Math.max(most, Object.keys(row).length), 1);
     const id = ++this.#lastId;
     const lists = {
       moves: openList(made.moves),
@@ -232,10 +233,7 @@ class PlannerThread {
       unplaceable: openList(made.unplaceable),
       unspread: openList(made.unspread),
       conflicts: openList(made.conflicts),
-      leaders: openList(
-        Object.entries(leaders),
-        Math.ceil(COUNTS_PER_MESSAGE / Math.max(1, this.#cluster.brokers.size)),
-      ),
+      leaders: openList(Object.entries(leaders), Math.ceil(COUNTS_PER_MESSAGE / widest)),
     };
     this.#shown[kind] = { id, lists };
     return { plan: id, rest: { layout, pending, minimumLeaderMoves, nextDeadlineMs, levels } };

@@ -26,6 +26,7 @@ const READS = [
   'move list',
   'placement status',
   'placement levels',
+  'placement levels --by load',
   'placement plan',
   'placement policy',
   'history',

@@ -13,7 +13,7 @@ let l: HandLeader;
 beforeEach(() => {
   l = new HandLeader();
   l.state.shards(2, ['b1', 'b2'], { generation: 6 });
-  serveOperators(l.options.node, l.options.timings, () => l.term);
+  serveOperators(l.options, () => l.term);
   plans({});
 });
 

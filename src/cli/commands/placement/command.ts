@@ -1,9 +1,18 @@
 import { Option } from 'commander';
 import { bytesText } from '../../../platform/text/byte-sizes.ts';
 import type { LeftOut, Levels, Spreads } from '../../../../placement/model/index.ts';
+import type { AdminClient, AdminResult } from '../../../client/index.ts';
+import { EvenkeelError } from '../../../errors.ts';
 import type { ReplicationRow } from '../../../views/index.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
-import { counted, pairsText, resourceText, table, type Column } from '../../framework/output/output.ts';
+import {
+  counted,
+  pairsText,
+  resourceText,
+  table,
+  type Column,
+  type Format,
+} from '../../framework/output/output.ts';
 import { viewCommand } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import { addLayout } from './layout.ts';
@@ -28,8 +37,8 @@ export function definePlacement(noun: CliCommand, environment: CliEnvironment): 
       )
       .example('placement levels --watch', 'placement levels --by load'),
     environment,
-    async ({ client }, { by }: { by?: 'count' | 'load' }) => {
-      const levels = await client.call('placement.levels', by === 'load' ? { by } : {});
+    async ({ client, format }, { by }: { by?: 'count' | 'load' }) => {
+      const levels = await (by === 'load' ? readLoads(client, format) : client.call('placement.levels', {}));
       const text = (): string => (levels.load === undefined ? levelsText(levels) : loadText(levels.load));
       return withPause(client, { data: levels, text });
     },
@@ -41,14 +50,29 @@ export function definePlacement(noun: CliCommand, environment: CliEnvironment): 
       .description('show every move to come, with its reason, and totals')
       .example('placement plan -o wide'),
     environment,
-    async ({ client }) => {
-      const plan = await client.call('placement.plan');
+    async ({ client, format }) => {
+      const plan = await client.call('placement.plan', { omitZeros: isForPeople(format) });
       return { data: plan, text: (wide) => planText(plan, wide) };
     },
   );
   addLayout(noun, environment);
   addPause(noun, environment);
   addPolicy(noun, environment);
+}
+
+/** The texts of a plan and of loads show no counts by resource and broker, but JSON and YAML promise every count. */
+function isForPeople(format: Format): boolean {
+  return format === 'table' || format === 'wide';
+}
+
+async function readLoads(client: AdminClient, format: Format): Promise<AdminResult<'placement.levels'>> {
+  try {
+    if (isForPeople(format)) return await client.call('placement.levels', { by: 'load', omitZeros: true });
+  } catch (error) {
+    // A node of 0.10.0 refuses `omitZeros` for this method.
+    if (!(error instanceof EvenkeelError) || error.code !== 'invalid_argument') throw error;
+  }
+  return client.call('placement.levels', { by: 'load' });
 }
 
 /** Returns `perf-quorum:b1=4,b2=4,b3=4`. */

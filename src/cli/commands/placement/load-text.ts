@@ -1,6 +1,6 @@
 import { bytesText } from '../../../platform/text/byte-sizes.ts';
 import type { LoadedShard, LoadFigures } from '../../../views/index.ts';
-import { resourceText, table, type Column } from '../../framework/output/output.ts';
+import { counted, resourceText, table, type Column } from '../../framework/output/output.ts';
 
 type Row = readonly [name: string, cell: (broker: LoadFigures['brokers'][number]) => string | null];
 
@@ -11,6 +11,9 @@ const HOTTEST_COLUMNS: readonly Column<LoadedShard>[] = [
   { name: 'SIZE', cell: ({ sizeBytes }) => (sizeBytes === null ? null : bytesText(sizeBytes)) },
 ];
 
+/** The table has rows for as many resources as fit into this many cells, and for at least `rows`. */
+const ROOM = { cells: 10_000, rows: 10 };
+
 const PREFIXES = ['', 'k', 'M', 'G', 'T', 'P'];
 
 /** Returns a load with three significant digits, such as `0.25`, `930` or `12.5k`. */
@@ -20,13 +23,26 @@ export function amountText(load: number): string {
   return `${Number((rounded / 1_000 ** power).toPrecision(3))}${PREFIXES[power]}`;
 }
 
+/** Returns all resources in their order, or else the `most` with the highest load, the highest first. */
+function busiestResources(
+  resources: LoadFigures['resources'],
+  most: number,
+): [string, Readonly<Record<string, number>>][] {
+  const all = Object.entries(resources);
+  if (all.length <= most) return all;
+  const totals = new Map(all.map(([key, sums]) => [key, Object.values(sums).reduce((a, b) => a + b, 0)]));
+  return all.sort(([a], [b]) => totals.get(b)! - totals.get(a)!).slice(0, most);
+}
+
 /** Returns the load by resource and broker, how balanced it is, and the hottest shards. */
 export function loadText(figures: LoadFigures): string {
   const { resources, brokers, hottest, tooHot } = figures;
   if (hottest.length === 0)
     return 'no shard has a load: it appears about two minutes after brokers begin to report traffic (docs/guides/load.md)';
+  const shown = busiestResources(resources, Math.max(ROOM.rows, Math.floor(ROOM.cells / brokers.length)));
+  const leftOut = Object.keys(resources).length - shown.length;
   const rows: Row[] = [
-    ...Object.entries(resources).map(([key, sums]): Row => {
+    ...shown.map(([key, sums]): Row => {
       const byBroker = new Map(Object.entries(sums));
       return [resourceText(key), ({ broker }) => amountText(byBroker.get(broker) ?? 0)];
     }),
@@ -46,6 +62,11 @@ export function loadText(figures: LoadFigures): string {
   ];
   return [
     table(columns, rows),
+    ...(leftOut > 0
+      ? [
+          `${counted(leftOut, 'resource')} with less load ${leftOut === 1 ? 'is' : 'are'} left out; -o json has all`,
+        ]
+      : []),
     '',
     verdict(figures),
     ...brokers

@@ -1,12 +1,8 @@
 import * as z from 'zod';
-import {
-  OBJECTIVE_PARTS,
-  objectivePartsOf,
-  type Levels,
-  type Policy,
-} from '../../../../placement/model/index.ts';
+import { OBJECTIVE_PARTS, objectivePartsOf, type Policy } from '../../../../placement/model/index.ts';
 import { changedPolicy, commandProblem, requirementOf, versionRefusal } from '../../../command/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
+import { addZeros, dropZeros } from '../../../node/index.ts';
 import {
   countBelowMinInSync,
   countCauses,
@@ -42,14 +38,11 @@ import {
 } from '../schemas/plan.ts';
 import { loadSchema } from '../schemas/load.ts';
 import { dryRunParams, isDryRun, previewIfAsked, previewSchema } from '../preview.ts';
-import type { Clock } from '../../../platform/clock.ts';
 import { mapInSlices, inSlices } from '../../../platform/slices.ts';
 import { LAYOUT_METHODS } from './layout.ts';
 import { SHARE_METHODS } from './shares.ts';
 import { STOP_METHODS } from './stop.ts';
 import { zoneFields, zoneRisksSchema } from '../schemas/zones.ts';
-
-const COUNTS_PER_SLICE = 20_000;
 
 const counts = z.record(z.string(), counterSchema);
 const bytes = z.record(z.string(), z.number());
@@ -113,20 +106,26 @@ const levels = defineRead({
   name: 'placement.levels',
   summary:
     'Returns the leaderships and copies of each broker, per resource and in total, and how far apart brokers are',
-  params: { by: z.enum(['count', 'load']).default('count').describe('`load` adds the field `load`') },
+  params: {
+    by: z.enum(['count', 'load']).default('count').describe('`load` adds the field `load`'),
+    omitZeros: z
+      .boolean()
+      .default(false)
+      .describe('in `leaders`, leave out the brokers that lead none of a resource'),
+  },
   answer: {
     ...levelsAnswer,
     load: loadSchema.optional().describe('the smoothed load of brokers and shards'),
   },
   http: { verb: 'GET', path: '/placement/levels' },
-  async handler({ node: { state }, clock, admitLarge }, { by }) {
+  async handler({ node: { state }, clock, admitLarge }, { by, omitZeros }) {
     await admitLarge();
     const { revision } = state;
     const [counts, load] = await Promise.all([
       countLevels(state, clock),
       by === 'load' ? sumShardLoad(state, clock) : null,
     ]);
-    return { revision, ...counts, ...(load && { load }) };
+    return { revision, ...(omitZeros ? counts : await addZeros(counts, clock)), ...(load && { load }) };
   },
 });
 
@@ -188,10 +187,10 @@ const replication = defineRead({
     const wanted = rows.filter(
       (row) => (resource ?? row.resource) === row.resource && scope.hasResource(row.resource),
     );
-    const shown = (leaders: Readonly<Record<string, number>>): typeof leaders =>
-      scope.isLimited
-        ? Object.fromEntries(Object.entries(leaders).filter(([, count]) => count > 0))
-        : leaders;
+    // A caller who is limited to some resources must not learn of the other brokers.
+    const led = Object.fromEntries(wanted.map((row) => [row.resource, levels?.leaders[row.resource] ?? {}]));
+    const shown =
+      levels === null || scope.isLimited ? led : (await addZeros({ ...levels, leaders: led }, clock)).leaders;
     const rules = new Map(ruled.map((row) => [row.resource, row]));
     return {
       revision,
@@ -202,7 +201,7 @@ const replication = defineRead({
           state.resources.get(row.resource)?.shards ?? 0,
         ),
         ...(refusing.has(row.resource) && { refusingAppends: refusing.get(row.resource) }),
-        leaders: shown(levels?.leaders[row.resource] ?? {}),
+        leaders: shown[row.resource] ?? {},
         ...rules.get(row.resource),
       })),
     };
@@ -266,12 +265,13 @@ const plan = defineRead({
   http: { verb: 'GET', path: '/placement/plan' },
   async handler(context, { omitZeros }) {
     await context.admitLarge();
-    const plan = await context.askLeader('placement.plan', {});
+    const plan = await context.askLeader('placement.plan', { omitZeros });
     const count = new MoveCount();
     await inSlices(plan.moves, context.clock, (move) => count.add(move));
     return {
       ...plan,
-      ...(omitZeros && { levels: await withoutZeros(plan.levels, context.clock) }),
+      // A Raft leader of 0.10.0 sends the zeros all the same.
+      ...(omitZeros && { levels: await dropZeros(plan.levels, context.clock) }),
       objectiveParts: objectivePartsOf(plan.layout),
       later: await dueLater(context),
       totals: count.totals(),
@@ -279,21 +279,6 @@ const plan = defineRead({
     };
   },
 });
-
-/**
- * Removes the counts of zero from the leader counts. With many brokers and small resources, they would be
- * most of a plan.
- */
-async function withoutZeros(all: Levels, clock: Clock): Promise<Levels> {
-  const leaders: Record<string, Record<string, number>> = {};
-  const add = ([resource, led]: [string, Readonly<Record<string, number>>]): void => {
-    const leading = Object.keys(led).filter((id) => led[id] !== 0);
-    leaders[resource] = Object.fromEntries(leading.map((id) => [id, led[id] ?? 0]));
-  };
-  const resourcesPerSlice = Math.ceil(COUNTS_PER_SLICE / Math.max(1, Object.keys(all.leadersTotal).length));
-  await inSlices(Object.entries(all.leaders), clock, add, resourcesPerSlice);
-  return { ...all, leaders };
-}
 
 async function setPolicy(
   context: RpcContext,

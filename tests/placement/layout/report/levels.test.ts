@@ -19,8 +19,8 @@ it('levels count the leaders and copies of every broker, and their spreads compa
   });
   expect(measureLevels(cluster)).toEqual({
     leaders: {
-      'stream:audit': { b1: 1, b2: 0, b3: 0 },
-      'stream:orders': { b1: 2, b2: 1, b3: 0 },
+      'stream:audit': { b1: 1 },
+      'stream:orders': { b1: 2, b2: 1 },
     },
     leadersTotal: { b1: 3, b2: 1, b3: 0 },
     copiesTotal: { b1: 4, b2: 3, b3: 0 },

@@ -1,0 +1,35 @@
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { AdminClient } from '../../../../../src/client/index.ts';
+import { EvenkeelError } from '../../../../../src/errors.ts';
+import { CliWorld } from '../../../../support/worlds/cli-world.ts';
+
+let world: CliWorld;
+beforeEach(async () => {
+  world = await CliWorld.start();
+});
+afterEach(() => vi.restoreAllMocks());
+
+const SPARSE = { 'cache:kv': { b1: 1 } };
+const DENSE = { 'cache:kv': { b1: 1, b2: 0, b3: 0 } };
+
+it.each([
+  ['placement plan', SPARSE],
+  ['placement plan -o wide', SPARSE],
+  ['placement levels --by load', SPARSE],
+  ['placement plan -o json', DENSE],
+  ['placement levels --by load -o json', DENSE],
+  ['placement levels', DENSE],
+])('%s gets counts of zero only if it prints them', async (line, expected) => {
+  const call = vi.spyOn(AdminClient.prototype, 'call');
+  expect((await world.cli(line)).code).toBe(0);
+  type Counts = { leaders: Record<string, object> };
+  const answer = (await call.mock.results[0]!.value) as Counts & { levels?: Counts };
+  expect((answer.levels ?? answer).leaders['cache:kv']).toEqual(expected['cache:kv']);
+});
+
+it('placement levels --by load asks again if the node does not know omitZeros', async () => {
+  const refusal = new EvenkeelError('invalid_argument', 'placement.levels: unknown parameter "omitZeros"');
+  const call = vi.spyOn(AdminClient.prototype, 'call').mockRejectedValueOnce(refusal);
+  expect((await world.cli('placement levels --by load')).code).toBe(0);
+  expect(call.mock.calls[1]).toEqual(['placement.levels', { by: 'load' }]);
+});
