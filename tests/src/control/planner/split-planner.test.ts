@@ -84,3 +84,9 @@ it("reads whose threads keep dying go to the thread of the passes, and not to Ra
   await answer(0, 'from the thread');
   expect(read).toEqual({ value: 'from the thread' });
 });
+
+it('the findings about a shard come from the thread of the passes', async () => {
+  const found = outcomeOf(planner.findingsOf('stream:s/0', input));
+  await answer(0, []);
+  expect([found, running()]).toEqual([{ value: [] }, [true]]);
+});
