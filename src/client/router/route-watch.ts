@@ -67,8 +67,8 @@ interface Gathering {
 interface Accepted {
   readonly connection: BrokerConnection;
   readonly watchId: number;
-  /** Whether further resources have been requested, and their snapshot is not complete yet. */
-  awaitsExtension: boolean;
+  /** When further resources were requested, while their snapshot is not complete. Otherwise `null`. */
+  extendedAtMs: number | null;
 }
 
 /**
@@ -148,10 +148,10 @@ export class RouteWatch {
     if (this.#state.name !== 'following') return;
     if (this.#loaded?.position === null) return this.#link.renew();
     const accepted = this.#accepted;
-    if (accepted === null || accepted.awaitsExtension) return;
+    if (accepted === null || accepted.extendedAtMs !== null) return;
     const resources = this.#missing();
     if (resources.length === 0) return;
-    accepted.awaitsExtension = true;
+    accepted.extendedAtMs = this.#options.clock.now();
     const { connection, watchId } = accepted;
     connection.request('extendWatch', { watchId, resources }, REQUEST_TIMEOUT_MS).catch(() => {
       if (this.#accepted !== accepted) return;
@@ -184,15 +184,18 @@ export class RouteWatch {
     this.#link.accepted();
     this.#failures = 0;
     if (this.#link.current !== connection) return;
-    this.#accepted = { connection, watchId: answer.watchId, awaitsExtension: false };
+    this.#accepted = { connection, watchId: answer.watchId, extendedAtMs: null };
     this.#loadMissing();
   }
 
-  /** Drops the connection once it has been silent for too long. */
+  /** Drops the connection once it has been silent for too long, or a requested snapshot has not begun for as long. */
   #listen(connection: BrokerConnection, endpoint: string): void {
-    const leftMs = connection.heardAtMs + SILENCE_MS - this.#options.clock.now();
+    const askedAtMs = this.#state.name === 'following' ? this.#accepted?.extendedAtMs : null;
+    const sinceMs = Math.min(connection.heardAtMs, askedAtMs ?? Infinity);
+    const leftMs = sinceMs + SILENCE_MS - this.#options.clock.now();
     if (leftMs >= 1) return this.#silence.set(() => this.#listen(connection, endpoint), leftMs);
-    const message = `lost the connection to ${endpoint}: it sent nothing for ${SILENCE_MS} ms`;
+    const lacking = sinceMs < connection.heardAtMs ? 'none of the requested routes' : 'nothing';
+    const message = `lost the connection to ${endpoint}: it sent ${lacking} for ${SILENCE_MS} ms`;
     this.#failed(new EvenkeelError('unreachable', message));
   }
 
@@ -238,7 +241,7 @@ export class RouteWatch {
   #merge({ resources, routes }: Gathering, position: HistoryPosition): void {
     this.routes.merge(routes, resources);
     this.#loaded = { resources: new Set([...(this.#loaded?.resources ?? []), ...resources]), position };
-    if (this.#accepted !== null) this.#accepted.awaitsExtension = false;
+    if (this.#accepted !== null) this.#accepted.extendedAtMs = null;
   }
 
   #replace({ resources, routes }: Gathering, position: HistoryPosition): void {

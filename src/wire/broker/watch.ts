@@ -1,5 +1,6 @@
 import type { Clock, Timer } from '../../platform/clock.ts';
 import type { BrokerPush, WatchedChange } from '../../protocol/index.ts';
+import { EvenkeelError } from '../../errors.ts';
 import type { ControlNode, OpenWatch } from '../../node/index.ts';
 import type { Gate } from '../../platform/semaphore.ts';
 import { positionAt, type Change, type ChangeSet } from '../../state/index.ts';
@@ -112,6 +113,8 @@ export class BrokerWatch implements OpenWatch {
    * of the others, so that one revision still describes all that the watcher has.
    */
   extend(resources: readonly string[]): void {
+    if (this.#mayMislead())
+      throw new EvenkeelError('no_leader', 'this node has no leader, so its routes may be outdated');
     this.#extension = extensionOf(this.#filter, [...(this.#extension?.resources ?? []), ...resources]);
     this.#queueExtension();
   }
@@ -311,7 +314,7 @@ export class BrokerWatch implements OpenWatch {
   }
 
   /**
-   * Whether a progress message would wrongly tell a router that its routes are current. A node without a Raft
+   * Whether a progress message or an extension would wrongly tell a router that its routes are current. A node without a Raft
    * leader may be missing moves. It then stays silent, which makes the router connect to another node.
    */
   #mayMislead(): boolean {

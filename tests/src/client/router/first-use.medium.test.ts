@@ -87,6 +87,20 @@ describe('the first use of a resource', () => {
     ]);
   });
 
+  it('leaves a node that accepts the request, and then sends only progress', async () => {
+    let ignored = 1;
+    const { world, router } = await streams({ resources: ['s0'] }, (request) =>
+      request.type === 'extendWatch' && ignored-- > 0
+        ? { id: request.id, type: 'resolve', resource: 's0', key: 'a' }
+        : request,
+    );
+    expect(router.route('s1', 'a')).toBeNull();
+    await world.advance(20_000);
+    expect(router.route('s1', 'a')).toBeNull();
+    await world.advance(10_000);
+    expect(router.route('s1', 'a')).not.toBeNull();
+  });
+
   it('starts a new watch if the node cannot extend one', async () => {
     const { router, requests, leaderOf } = await streams({ resources: ['s0'] }, (request) =>
       request.type === 'extendWatch' ? { ...request, type: 'unknown' } : request,

@@ -26,8 +26,13 @@ async function watched(filter: WatchFilter = A) {
     state.shard(`stream:${name}/0`, ['b1']);
   }
   const [clock, gate] = [new VirtualClock({ thorough: true }), new Semaphore(1)];
-  const link = { unread: 0, sent: [] as string[] };
-  const node = { feed: state.ring, state: state.view, activity: new Activity() } as unknown as ControlNode;
+  const link = { unread: 0, sent: [] as string[], leaderId: 'n1' as string | null };
+  const node = {
+    feed: state.ring,
+    state: state.view,
+    activity: new Activity(),
+    leadership: () => link,
+  } as unknown as ControlNode;
   const watch = new BrokerWatch(
     {
       ...{ clock, gate, node, fanOut: new FanOut(state.ring, clock), shared: new SharedPushes() },
@@ -53,6 +58,12 @@ describe('an extended watch', () => {
     for (const name of ['a', 'b', 'c']) change(name);
     expect(link.sent).toEqual(['extended stream:b', 'snapshot 7 stream:b/0', 'changes 8', 'changes 9']);
     expect(list).not.toHaveBeenCalled();
+  });
+
+  it('is refused by a node without a leader, which may not know a new resource', async () => {
+    const { link, watch } = await watched();
+    link.leaderId = null;
+    expect(() => watch.extend(['stream:new'])).toThrow(expect.objectContaining({ code: 'no_leader' }));
   });
 
   it('keeps sending changes while it waits at the gate, and joins the requests of that time', async () => {
