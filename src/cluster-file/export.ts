@@ -54,7 +54,8 @@ export function* exportCluster(state: StateView, nowMs: number): Generator<void,
   const brokers = isDeploying ? rows.brokers : rows.brokers.map(({ redeployed: _over, ...row }) => row);
   const file = clusterFile({ timeMs: timed ? nowMs : undefined, layout, ...rows, brokers });
   const assignments: Assignment[] = [];
-  for (const row of yield* inShardOrder(taken)) {
+  // Brokers report these two fields again, and the CLI of the previous release would refuse them.
+  for (const { copyAddresses: _own, failedCopies: _failed, ...row } of yield* inShardOrder(taken)) {
     assignments.push(assignmentRow(withAim(row, layout && row.aim)));
     if (assignments.length % ROWS_PER_STEP === 0) yield;
   }

@@ -248,7 +248,7 @@ export const assignmentFields = {
     optional: true,
     since: versionOf('copyAddresses'),
     meaning:
-      '`broker`, `address`: the copies that have an address of their own. It changes without a new `generation`. `import` drops it',
+      '`broker`, `address`: the copies that have an address of their own. It changes without a new `generation`. `export` and `import` drop it',
   },
   failedCopies: {
     type: 'list',
@@ -257,7 +257,7 @@ export const assignmentFields = {
     optional: true,
     since: versionOf('failedCopies'),
     meaning:
-      '`broker`, `atMs`, `error`: the copies that their brokers report as failed. Such a copy neither takes the leadership nor joins `inSync`. `import` drops it',
+      '`broker`, `atMs`, `error`: the copies that their brokers report as failed. Such a copy neither takes the leadership nor joins `inSync`. `export` and `import` drop it',
   },
 } as const satisfies FieldTable;
 
