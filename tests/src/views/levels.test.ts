@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { withZeros } from '../../../placement/layout/index.ts';
 import { VirtualClock } from '../../support/fakes/virtual-clock.ts';
 import { countLevels, countSpreads } from '../../../src/views/levels.ts';
 import { Harness } from '../apply/harness.ts';
@@ -50,7 +51,9 @@ describe('the levels of a cluster', () => {
     state.shard('stream:t/0', ['b1', 'b2']);
     state.shard('stream:t/1', ['b1', 'b2'], { leader: 'b2' });
     state.shard('stream:s/0', ['b2']);
-    const { leaders, leadersTotal, copiesTotal } = await countLevels(state.view, new VirtualClock());
+    const levels = await countLevels(state.view, new VirtualClock());
+    expect(levels.leaders).toEqual({ 'stream:s': { b2: 1 }, 'stream:t': { b1: 1, b2: 1 } });
+    const { leaders, leadersTotal, copiesTotal } = withZeros(levels);
     expect(JSON.stringify([leaders, leadersTotal, copiesTotal])).toBe(
       JSON.stringify([
         { 'stream:s': { b1: 0, b2: 1, idle: 0 }, 'stream:t': { b1: 1, b2: 1, idle: 0 } },
