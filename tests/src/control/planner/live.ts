@@ -1,4 +1,5 @@
 import { expect } from 'vitest';
+import { withZeros } from '../../../../placement/layout/index.ts';
 import { isServing, type ClusterFile, type Plan, type Policy } from '../../../../placement/model/index.ts';
 import { exportCluster } from '../../../../src/cluster-file/index.ts';
 import type { Command, PlacementRow } from '../../../../src/command/index.ts';
@@ -44,8 +45,10 @@ export class Live {
   };
 
   /** The plan that the leader makes from the replicated state and its reports. */
-  plan(): Promise<Plan> {
-    return this.#planner.fullPlan(this.#input);
+  async plan(): Promise<Plan> {
+    const plan = await this.#planner.fullPlan(this.#input);
+    // A node adds the zeros when it answers.
+    return { ...plan, levels: withZeros(plan.levels) };
   }
 
   /** Returns the steps of an interim pass without writing them. */
