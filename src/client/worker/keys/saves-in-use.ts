@@ -79,6 +79,8 @@ export class SavesInUse implements Changes {
       // The unload's own limits hold while it waits.
       call.aborted.signal.addEventListener('abort', () => this.#giveUp(open.call), { once: true });
       await open.ended;
+      // The wait must not use up the time for which the save below may stall.
+      call.movedAtMs = this.#options.tools.clock.now();
     }
     if (!this.#isChanged) return;
     await this.#options.save(call, sequence);

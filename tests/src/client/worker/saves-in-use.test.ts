@@ -25,3 +25,25 @@ it('repeats a failed save although the lease comes into danger while it keeps it
   await world.advance(2_000);
   expect([calls, saves.isUnsaved, tools.queue.running]).toEqual([2, false, 0]);
 });
+
+it('counts the stall of an unload from its own save, and not from its wait for a save that hangs', async () => {
+  const world = new VirtualWorld();
+  const { clock } = world.process('w1');
+  const tools = { clock, calls: new OpenCalls(clock), queue: new SaveQueue(clock) };
+  const key = { name: 'k', users: 0, isUnloading: false };
+  const beganAtMs = [];
+  const save = () => new Promise(() => beganAtMs.push(clock.now()));
+  const saves = new SavesInUse(key, { tools, save, onSaved() {}, onFailed() {} });
+  saves.noteUse();
+  saves.saveSoon();
+  await world.advance(30_000);
+  key.isUnloading = true;
+  let stalledMs = 0;
+  void saves.saveForUnload(
+    tools.calls.begin((ms) => (stalledMs = ms)),
+    2,
+  );
+  await world.advance(20_000);
+  expect(beganAtMs).toHaveLength(2);
+  expect(stalledMs).toBeLessThanOrEqual(clock.now() - beganAtMs[1]);
+});
