@@ -42,7 +42,7 @@ export function resourceOfRow({ shard }: AssignmentRow): string {
   return shard.slice(0, shard.lastIndexOf('/'));
 }
 
-export function wantsResource(key: string, { resources }: WatchFilter): boolean {
+function wantsResource(key: string, { resources }: WatchFilter): boolean {
   return resources === 'all' || resources?.has(key) === true;
 }
 

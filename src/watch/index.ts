@@ -5,7 +5,6 @@ export {
   resourceOfRow,
   matchesFilter,
   wantsBroker,
-  wantsResource,
   type WatchedRowChange,
   type WatchFilter,
 } from './filter.ts';
