@@ -27,13 +27,18 @@ function absentBrokers(cluster: LayoutInput): number[] {
     if (row.drain || (brokers.live[b] === 0 && awaited[b] === 0)) return false;
     if (isTemporarilyAbsent(row) || row.shutdown !== undefined) return true;
     // A broker that was late to confirm leads nothing for a while, and then needs its copies to lead again.
-    if (brokers.isLateToConfirm(b) && !hasWorkerLabel(row.labels)) return true;
+    if (brokers.isLateToConfirm(b) && !hasWorkerLabel(row.labels) && followsAny(cluster, row.id)) return true;
     if (catchingUp[b] === 1) return preferredLeaders.has(b) || snapshot.layout?.sparesCopies !== undefined;
     return awaited[b] === 1 && (preferredLeaders.has(b) || zones.has(row.zone));
   });
   if (absent.length === 0) return absent;
   const counts = copies.tally(brokers.counts());
   return absent.filter((b) => counts[b]! > 0);
+}
+
+/** A broker that follows no shard has no leadership to get back. */
+function followsAny({ snapshot }: LayoutInput, id: string): boolean {
+  return snapshot.assignments.some(({ leader, replicas }) => leader !== id && replicas.includes(id));
 }
 
 /** Returns the input with its absent brokers, and with the decision whether to skip copies for balance. */
