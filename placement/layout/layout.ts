@@ -105,8 +105,8 @@ function computeLayout(
   const before = measureObjective(admitted, targets, admitted);
   let start = withAbsence(admitted, targets);
   // While a broker is absent, copies for balance are skipped, but that must not stall a join. A second layout
-  // without the absence shows whether copies are due anyway. No broker is absent in that layout, so the
-  // recursion ends there.
+  // without the absence, and without the reports of lateness, shows whether copies are due anyway. No broker
+  // is absent in that layout, so the recursion ends there.
   const allPresent = snapshotWithoutAbsence(start, before);
   if (allPresent !== null && makesCopies(start, layout(allPresent).aims))
     start = start.with({ skipBalancingCopies: undefined });

@@ -25,9 +25,7 @@ function absentBrokers(cluster: LayoutInput): number[] {
   const absent = [...brokers.rows.keys()].filter((b) => {
     const row = brokers.rows[b]!;
     if (row.drain || (brokers.live[b] === 0 && awaited[b] === 0)) return false;
-    if (isTemporarilyAbsent(row) || row.shutdown !== undefined) return true;
-    // A broker that was late to confirm leads nothing for a while, and then needs its copies to lead again.
-    if (brokers.isLateToConfirm(b) && !hasWorkerLabel(row.labels) && followsAny(cluster, row.id)) return true;
+    if (leadsLater(brokers, b) || row.shutdown !== undefined) return true;
     if (catchingUp[b] === 1) return preferredLeaders.has(b) || snapshot.layout?.sparesCopies !== undefined;
     return awaited[b] === 1 && (preferredLeaders.has(b) || zones.has(row.zone));
   });
@@ -36,9 +34,10 @@ function absentBrokers(cluster: LayoutInput): number[] {
   return absent.filter((b) => counts[b]! > 0);
 }
 
-/** A broker that follows no shard has no leadership to get back. */
-function followsAny({ snapshot }: LayoutInput, id: string): boolean {
-  return snapshot.assignments.some(({ leader, replicas }) => leader !== id && replicas.includes(id));
+/** Whether the broker gets no leaderships for a while, and then needs its copies to lead again. */
+function leadsLater(brokers: LayoutInput['brokers'], b: number): boolean {
+  const row = brokers.rows[b]!;
+  return isTemporarilyAbsent(row) || (brokers.isLateToConfirm(b) && !hasWorkerLabel(row.labels));
 }
 
 /** Returns the input with its absent brokers, and with the decision whether to skip copies for balance. */
@@ -73,7 +72,7 @@ export function snapshotWithoutAbsence(cluster: LayoutInput, today: Objective): 
   // A damped broker in a leader zone counts as a short absence. Otherwise balance would take away the copies
   // that the broker needs to lead again.
   const isShort = (b: number): boolean =>
-    !isTemporarilyAbsent(brokers.rows[b]) || (brokers.takes[b] === 1 && zones.has(brokers.rows[b]!.zone));
+    !leadsLater(brokers, b) || (brokers.takes[b] === 1 && zones.has(brokers.rows[b]!.zone));
   if (awaited.includes(1) || absent.some(isShort)) return null;
   const { unmet, zoneViolations, copiesPerResource, copyTotals } = today;
   if (zones.size + unmet + zoneViolations + copiesPerResource + copyTotals === 0) return null;
