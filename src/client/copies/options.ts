@@ -1,8 +1,7 @@
 import type { Random } from '../../platform/random.ts';
-import { CONNECTION_RULES, type ConnectionOptions } from '../connecting/connection-options.ts';
+import { BROKER_RULES } from '../connecting/broker-rules.ts';
+import type { ConnectionOptions } from '../connecting/connection-options.ts';
 import {
-  DURATION,
-  FLAG,
   FUNCTION,
   OBJECT,
   required,
@@ -49,20 +48,13 @@ export interface CopiesOptions<C extends Copy> extends ConnectionOptions {
 }
 
 export const COPIES_RULES: Rules<CopiesOptions<Copy>> = {
-  id: required(TEXT),
+  ...BROKER_RULES,
   clusterId: required(TEXT),
   directory: required(TEXT),
   open: required(FUNCTION),
   addresses: OBJECT,
-  zone: TEXT,
-  weight: wholeNumber(1, 1_000),
   maxShards: wholeNumber(0),
-  labels: OBJECT,
   answerMs: wholeNumber(100, 600_000),
   roleMs: wholeNumber(100, 3_600_000),
-  reportDeath: FLAG,
-  timeoutMs: DURATION,
   log: withMethods('info', 'warn'),
-  random: OBJECT,
-  ...CONNECTION_RULES,
 };

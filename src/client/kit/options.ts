@@ -1,9 +1,9 @@
 import { isDialable } from '../../platform/net/address.ts';
 import type { Random } from '../../platform/random.ts';
-import { CONNECTION_RULES, type ConnectionOptions } from '../connecting/connection-options.ts';
+import { BROKER_RULES } from '../connecting/broker-rules.ts';
+import type { ConnectionOptions } from '../connecting/connection-options.ts';
 import {
   checkOptions,
-  DURATION,
   FLAG,
   OBJECT,
   required,
@@ -80,9 +80,8 @@ export interface BrokerOptions extends ConnectionOptions {
 }
 
 const RULES: Rules<BrokerOptions> = {
-  id: required(TEXT),
+  ...BROKER_RULES,
   clusterId: required(TEXT),
-  reportDeath: FLAG,
   storage: required(withMethods('open', 'create', 'load', 'save')),
   listen: TEXT,
   advertise: {
@@ -97,16 +96,10 @@ const RULES: Rules<BrokerOptions> = {
   copyTls: { expected: 'require or accept', accepts: (value) => value === 'require' || value === 'accept' },
   insecure: FLAG,
   dataApi: FLAG,
-  zone: TEXT,
-  weight: wholeNumber(1, 1_000),
   maxShards: wholeNumber(0),
-  labels: OBJECT,
   copyRate: wholeNumber(1),
   copyBytesPerSecond: wholeNumber(1_024),
-  timeoutMs: DURATION,
   log: withMethods('info', 'warn'),
-  random: OBJECT,
-  ...CONNECTION_RULES,
 };
 
 /** @throws {EvenkeelError} `invalid_argument` */

@@ -2,12 +2,12 @@ import { MAX_TRAIT_MS } from '../../../placement/model/broker/traits.ts';
 import { resourceSettings } from '../../../placement/model/resource/resource.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { Random } from '../../platform/random.ts';
-import { CONNECTION_RULES, type ConnectionOptions } from '../connecting/connection-options.ts';
+import { BROKER_RULES } from '../connecting/broker-rules.ts';
+import type { ConnectionOptions } from '../connecting/connection-options.ts';
 import { checkAddress } from '../http/worker-address.ts';
 import { parseResource } from '../keys.ts';
 import {
   checkOptions,
-  DURATION,
   FLAG,
   FUNCTION,
   OBJECT,
@@ -184,7 +184,7 @@ export type ShardHandlers<Name extends string, State> = Pick<
 >;
 
 const RULES: Rules<WorkerOptions> = {
-  id: required(TEXT),
+  ...BROKER_RULES,
   address: TEXT,
   resources: required({ ...OBJECT, expected: 'an object such as { jobs: { shards: 256 } }' }),
   release: TEXT,
@@ -199,14 +199,7 @@ const RULES: Rules<WorkerOptions> = {
   onError: FUNCTION,
   handOverMs: wholeNumber(0, MAX_TRAIT_MS),
   saveMs: wholeNumber(0, MAX_TRAIT_MS),
-  timeoutMs: DURATION,
-  zone: TEXT,
-  weight: wholeNumber(1, 1_000),
-  labels: OBJECT,
   clusterId: TEXT,
-  reportDeath: FLAG,
-  random: OBJECT,
-  ...CONNECTION_RULES,
 };
 
 /** One entry of `resources`. */
