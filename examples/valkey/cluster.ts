@@ -9,7 +9,9 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { AdminClient } from 'evenkeel/client';
 
 const EVENKEEL = fileURLToPath(new URL('main.js', import.meta.resolve('evenkeel')));
 const AGENT = fileURLToPath(new URL('agent.ts', import.meta.url));
@@ -51,12 +53,16 @@ const node = start([
 ]).on('exit', () => process.exit(1));
 await once(node.stdout, 'data');
 
-for (const id of ['h1', 'h2', 'h3']) {
+const agents = ['h1', 'h2', 'h3'];
+for (const id of agents) {
   const { pid } = start(['--import', 'tsx', AGENT], {
     EVENKEEL_ID: id,
     EVENKEEL_DATA_DIR: join(directory, id),
   });
   console.log(`the agent ${id} is process ${pid}`);
 }
+const admin = new AdminClient({ endpoints: address });
+while ((await admin.call('broker.list')).items.length < agents.length) await sleep(200);
+admin.close();
 await evenkeel('stream create kv --shards 3 --wait-timeout 60s');
 console.log(`ready: the stream kv runs on ${server}, with its data in ${directory}`);

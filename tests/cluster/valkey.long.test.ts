@@ -176,6 +176,7 @@ it('starts a cluster with one command, on which the client counts', async () => 
   const cluster = new Process([], { ...WITH_TSX, NODE_PORT, PEER_PORT }, join(EXAMPLE, 'cluster.ts'));
   onTestFinished(async () => void (await cluster.kill('SIGTERM')));
   await cluster.line(/^ready/);
+  expect(cluster.stderr).not.toContain('warning');
   const env = { ...WITH_TSX, EVENKEEL_ENDPOINTS: `127.0.0.1:${NODE_PORT}` };
   const client = new Process([], env, join(EXAMPLE, 'client.ts'));
   onTestFinished(async () => void (await client.kill()));
