@@ -4,8 +4,12 @@ export { layout, type ComputedLayout } from './layout.ts';
 export { leadersForLoad } from './load/alone.ts';
 export { loadText } from './load/texts.ts';
 export { toleranceToRatio, LoadCount, measureLoadRatios, type LoadRatios } from './load/ratios.ts';
-export { leaderRow, rowWithZeros, withZeros } from './report/leader-rows.ts';
-export { Balance, measureLevels } from './report/levels.ts';
+export { measureBalance } from './report/balance.ts';
+export { rowWithZeros, withZeros } from './report/leader-rows.ts';
+export { levelsOf, measureLevels } from './report/levels.ts';
+export { Pools } from './report/pools.ts';
+export { ShardTally } from './report/tally.ts';
+export { finish, type Steps } from './steps.ts';
 export { PLACED, reasons, type Reasons } from './report/reasons.ts';
 export {
   SHARE_ROLES,

@@ -11,6 +11,7 @@ export * from './broker/shutdown.ts';
 export * from './broker/traits.ts';
 export * from './cluster-file.ts';
 export * from './features.ts';
+export * from './fields/counts.ts';
 export * from './fields/field.ts';
 export * from './fields/hash.ts';
 export * from './fields/names.ts';

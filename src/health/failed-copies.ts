@@ -1,7 +1,7 @@
 import { compareShards, type FailedCopy } from '../../placement/model/index.ts';
 import { inSlices } from '../platform/slices.ts';
 import { counted } from '../platform/text/counted.ts';
-import { perRevisionInSlices } from '../views/index.ts';
+import { perRevision, runningList } from '../views/index.ts';
 import { fact, type Fact } from './facts.ts';
 
 /** The copies of one broker that are marked as failed. `first` has been so for the longest time. */
@@ -10,10 +10,12 @@ export interface FailedOnBroker {
   readonly first: FailedCopy & { readonly shard: string };
 }
 
+const withFailedCopies = runningList(({ failedCopies }) => failedCopies !== undefined);
+
 /** Returns the failed copies of each broker that has any, the oldest failure first. */
-export const listFailedCopies = perRevisionInSlices(async (state, clock): Promise<FailedOnBroker[]> => {
+export const listFailedCopies = perRevision(async (state, clock): Promise<FailedOnBroker[]> => {
   const byBroker = new Map<string, FailedOnBroker>();
-  await inSlices(state.assignments.list(), clock, ({ shard, failedCopies = [] }) => {
+  await inSlices(await withFailedCopies(state, clock), clock, ({ shard, failedCopies = [] }) => {
     for (const failed of failedCopies) {
       const known = byBroker.get(failed.broker);
       const next = { copies: (known?.copies ?? 0) + 1, first: { ...failed, shard } };

@@ -23,7 +23,8 @@ import {
   durationText,
   lackingCopies,
   listDue,
-  perRevisionInSlices,
+  perRevision,
+  runningList,
   sumReplication,
   type Conditions,
   type Load,
@@ -249,12 +250,14 @@ interface Failing {
   readonly failures: (Failure & { readonly from: string; readonly blames: boolean })[];
 }
 
-const failingMoves = perRevisionInSlices(async (state, clock): Promise<Failing> => {
+const withFailures = runningList((row) => row.failures !== undefined || row.failedMoves >= FAILING_MOVES);
+
+const failingMoves = perRevision(async (state, clock): Promise<Failing> => {
   let count = 0;
   let worst: AssignmentRow | null = null;
   const failures: Failing['failures'] = [];
   const isLeaving = (id: string): boolean => state.brokers.get(id)?.lifecycle !== 'live';
-  await inSlices(state.assignments.list(), clock, (row) => {
+  await inSlices(await withFailures(state, clock), clock, (row) => {
     for (const failure of row.failures ?? [])
       failures.push({ ...failure, from: row.leader, blames: countsForBlame(row, failure) });
     if (row.failedMoves < FAILING_MOVES) return;

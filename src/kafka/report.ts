@@ -52,10 +52,7 @@ export function reportOn(listing: Listing, options: BrokerOptions & Measured & R
       return [name, counts && spreadOf(counts, brokers.targets)];
     }),
   );
-  const worstPair = findWorstPair(
-    partitions,
-    levels.brokers.map(({ id }) => id),
-  );
+  const worstPair = findWorstPair(partitions);
   const worstOf = ({ leaderSpread, leadingNowSpread }: TopicReport): number =>
     Math.max(leaderSpread, leadingNowSpread ?? 0);
   const { rackLosses } = computeRackLosses(partitions, { ...options, listing, brokers });
@@ -89,15 +86,11 @@ export function reportOn(listing: Listing, options: BrokerOptions & Measured & R
   };
 }
 
-/**
- * Finds the two brokers that share the most partitions.
- * @param ids The ids of all brokers that have a replica.
- */
-function findWorstPair(partitions: readonly Partition[], ids: readonly number[]): WorstPair<number> | null {
-  const pairs = new SharedShards(ids);
-  const indexOf = new Map(ids.map((id, b) => [id, b]));
-  for (const { replicas } of partitions) pairs.add(replicas.map((id) => indexOf.get(id)!));
-  return pairs.worst();
+/** Finds the two brokers that share the most partitions. */
+function findWorstPair(partitions: readonly Partition[]): WorstPair<number> | null {
+  const pairs = new SharedShards<number>();
+  for (const { replicas } of partitions) pairs.count(replicas, 1);
+  return pairs.worst((id) => partitions.filter(({ replicas }) => replicas.includes(id)).length);
 }
 
 function partialTopics({ isWhole, topics }: Listing): string[] {

@@ -8,7 +8,7 @@ import {
   countRules,
   countSpreads,
   lackingCopies,
-  perRevisionInSlices,
+  perRevision,
   sumReplication,
   sumShardLoad,
   type Load,
@@ -47,7 +47,7 @@ interface MoveCount {
  * Returns the figures about placement. Counting visits every assignment, so it runs in slices, and only after
  * the state has changed.
  */
-export const placementFigures = perRevisionInSlices(takeFigures);
+export const placementFigures = perRevision(takeFigures);
 
 async function takeFigures(state: StateView, clock: Clock): Promise<PlacementFigures> {
   const moves = new Map<string, MoveCount>();

@@ -55,6 +55,18 @@ export async function mapInSlices<Row, T>(
   return mapped;
 }
 
+/** Runs a generator of short steps to its end, and lets the thread do other work between slices. */
+export async function stepsInSlices<T>(steps: Generator<void, T, void>, clock: Clock): Promise<T> {
+  for (;;) {
+    const deadline = clock.now() + SLICE_MS;
+    for (let n = 0; n < ROWS_PER_SLICE && (n === 0 || clock.now() < deadline); n++) {
+      const step = steps.next();
+      if (step.done === true) return step.value;
+    }
+    await nextTurn(clock);
+  }
+}
+
 /**
  * Runs a generator to its end, by default one step per turn.
  * @returns its result

@@ -1,4 +1,5 @@
 import {
+  addTo,
   compareShards,
   compareStrings,
   CONDITIONS,
@@ -9,7 +10,8 @@ import {
 import type { Clock } from '../platform/clock.ts';
 import { inSlices } from '../platform/slices.ts';
 import { Conditions, type ShardCondition } from './conditions.ts';
-import { perRevisionInSlices } from './per-revision.ts';
+import { perRevision } from './per-revision.ts';
+import { runningCount, type Rows } from './running-count.ts';
 
 /**
  * The shards of one resource that are unserved for one cause. `shard` is the one that has been unserved
@@ -24,21 +26,34 @@ export interface CauseCount extends ShardCondition {
   readonly broker: string | null;
 }
 
-/**
- * Finds the shards that their rows show as unserved, and counts each resource's shards without a row. It runs
- * once for each revision.
- */
-const scanRows = perRevisionInSlices(async (state, clock) => {
-  const byRows = Conditions.byRows(state);
-  const unplaced = new Map(Array.from(state.resources, ([key, { shards }]) => [key, shards]));
-  const doubtful: string[] = [];
-  await inSlices(state.assignments.list(), clock, (row) => {
-    const { resource } = splitShard(row.shard);
-    unplaced.set(resource, (unplaced.get(resource) ?? 0) - 1);
-    if (byRows.of(row.shard, row).cause !== null) doubtful.push(row.shard);
-  });
-  return { doubtful, unplaced: [...unplaced].filter(([, shards]) => shards > 0) };
+const runningDoubts = runningCount((state) => {
+  const doubtful = new Set<string>();
+  const placed = new Map<string, number>();
+  let judge: { readonly rows: Rows; readonly byRows: Conditions } | undefined;
+  return {
+    doubtful,
+    placed,
+    count(row, by, rows) {
+      addTo(placed, splitShard(row.shard).resource, by);
+      if (by < 0) return void doubtful.delete(row.shard);
+      // This reads the newest state. If a broker or a resource has changed since `rows`, its shards come again.
+      if (judge?.rows !== rows) judge = { rows, byRows: Conditions.byRows(state) };
+      if (judge.byRows.of(row.shard, row).cause !== null) doubtful.add(row.shard);
+    },
+  };
 });
+
+/** Finds the shards that their rows show as unserved, and counts each resource's shards without a row. */
+const scanRows = perRevision((state, clock) =>
+  runningDoubts(state, clock, ({ doubtful, placed }, { resources }) => {
+    const unplaced: [string, number][] = [];
+    resources.forEach(({ shards }, key) => {
+      const missing = shards - (placed.get(key) ?? 0);
+      if (missing > 0) unplaced.push([key, missing]);
+    });
+    return { doubtful: [...doubtful], unplaced };
+  }),
+);
 
 /** Counts the shards that are not served, sorted by resource and cause. Each count names one shard as an example. */
 export async function countCauses(conditions: Conditions, clock: Clock): Promise<CauseCount[]> {
@@ -60,19 +75,20 @@ export async function countCauses(conditions: Conditions, clock: Clock): Promise
     counts.set(`${resource} ${cause}`, { ...example, shards: shards + (known?.shards ?? 0) });
   };
   // If no Raft leader has answered, all shards of a resource have the same cause, so the first one stands for all.
-  if (observed === null) for (const [key, { shards }] of state.resources) add(`${key}/0`, shards);
+  if (observed === null)
+    await inSlices([...state.resources], clock, ([key, { shards }]) => add(`${key}/0`, shards));
   else {
     const { doubtful, unplaced } = await scanRows(state, clock);
     await inSlices([...new Set([...doubtful, ...conditions.observedShards()])], clock, (shard) =>
       add(shard, 1),
     );
     // Shards without a row are counted together, and the first of them is their example.
-    for (const [key, shards] of unplaced) {
+    await inSlices(unplaced, clock, ([key, shards]) => {
       let number = 0;
       while (state.assignments.get(`${key}/${number}`) !== undefined) number++;
       // The remaining shards may have been placed while the count was running.
       if (number < (state.resources.get(key)?.shards ?? 0)) add(`${key}/${number}`, shards);
-    }
+    });
   }
   return [...counts].sort(([a], [b]) => compareStrings(a, b)).map(([, count]) => count);
 }

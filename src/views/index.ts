@@ -14,13 +14,14 @@ export {
   type ReplicationRow,
 } from './replication.ts';
 export { MOVE_RESULTS, moveResult, type MoveResult, MoveCount, type MoveTotals } from './move-totals.ts';
-export { perRevisionInSlices } from './per-revision.ts';
+export { perRevision } from './per-revision.ts';
 export { SHARD_PROBLEMS, shardProblem, type ShardProblem } from './unserved.ts';
 export { completeFrom, filterHistory, type HistoryFilter } from './history.ts';
+export { runningList } from './running-count.ts';
 export { countRules, type RulesRow } from './rules.ts';
 export { sumShardLoad, type LoadedShard, type LoadFigures } from './shard-load.ts';
 export { worded } from './history-text.ts';
-export { countZoneFigures, rankShares } from './shares.ts';
+export { countZoneFigures, rankShares, withShares } from './shares.ts';
 export { STOP_HARMS, stopObstacles } from './stop-cost.ts';
 export { findZoneBreaches, type ZoneBreach } from './zones.ts';
 export { tradeSentences } from './zone-text.ts';

@@ -1,8 +1,8 @@
-import type { Clock } from '../platform/clock.ts';
-import { compareStrings, hasWorkerLabel, splitShard } from '../../placement/model/index.ts';
-import type { StateView } from '../state/index.ts';
-import { inSlices } from '../platform/slices.ts';
-import { perRevisionInSlices } from './per-revision.ts';
+import { addTo, compareStrings, hasWorkerLabel, splitShard } from '../../placement/model/index.ts';
+import { mapInSlices } from '../platform/slices.ts';
+import type { AssignmentRow, ResourceRow, StateView } from '../state/index.ts';
+import { perRevision } from './per-revision.ts';
+import { runningCount, type Rows } from './running-count.ts';
 import { unservedReason } from './unserved.ts';
 
 /** The state of a resource's shards and copies. */
@@ -20,44 +20,66 @@ export interface ReplicationRow {
   readonly short: number;
 }
 
-/** Returns one row per resource, sorted by key. */
-export const countReplication = perRevisionInSlices(takeReplication);
-
-async function takeReplication(state: StateView, clock: Clock): Promise<ReplicationRow[]> {
-  const wanted = new Map<string, number>();
-  const rows = new Map<string, { -readonly [K in keyof ReplicationRow]: ReplicationRow[K] }>();
-  const brokers = new Map(state.brokers);
-  // Rows are immutable, so these lists show the state as it is now.
-  const resources = [...state.resources];
-  const assignments = state.assignments.list();
-  await inSlices(resources, clock, ([key, resource]) => {
-    const { shards, replicationFactor } = resource;
-    wanted.set(key, replicationFactor);
-    rows.set(key, {
-      resource: key,
-      copiesWanted: shards * replicationFactor,
-      copiesHeld: 0,
-      copiesInSync: 0,
-      // Every shard counts as leaderless and short until its assignment shows otherwise.
-      leaderless: shards,
-      handingOver: 0,
-      short: shards,
-    });
-  });
-  await inSlices(assignments, clock, (assignment) => {
-    const { shard, replicas, inSync } = assignment;
-    const key = splitShard(shard).resource;
-    const row = rows.get(key);
-    if (row === undefined) return;
-    row.copiesHeld += replicas.length;
-    row.copiesInSync += inSync.length;
-    const reason = unservedReason(assignment, brokers.get(assignment.leader));
-    if (reason === null) row.leaderless -= 1;
-    else if (reason === 'opening' || reason === 'fenced') row.handingOver += 1;
-    if (inSync.length >= (wanted.get(key) ?? 0)) row.short -= 1;
-  });
-  return [...rows.values()].sort((a, b) => compareStrings(a.resource, b.resource));
+/** Returns the row of a resource without assignments, in which every shard is leaderless and short. */
+function unplacedRow(resource: string, { shards, replicationFactor }: ResourceRow): ReplicationRow {
+  const copiesWanted = shards * replicationFactor;
+  return {
+    resource,
+    copiesWanted,
+    copiesHeld: 0,
+    copiesInSync: 0,
+    leaderless: shards,
+    handingOver: 0,
+    short: shards,
+  };
 }
+
+class ReplicationCount {
+  /** The rows of the resources that have assignments. Readers keep them, so a change makes a new row. */
+  readonly byResource = new Map<string, ReplicationRow>();
+  /** The keys of the resources at the last reading. */
+  #order: readonly string[] = [];
+
+  count(assignment: AssignmentRow, by: 1 | -1, { resources, brokers }: Rows): void {
+    const { shard, leader, replicas, inSync } = assignment;
+    const key = splitShard(shard).resource;
+    const resource = resources.get(key);
+    if (resource === undefined) return;
+    const row = this.byResource.get(key) ?? unplacedRow(key, resource);
+    const reason = unservedReason(assignment, brokers.get(leader));
+    const next: ReplicationRow = {
+      resource: key,
+      copiesWanted: row.copiesWanted,
+      copiesHeld: row.copiesHeld + by * replicas.length,
+      copiesInSync: row.copiesInSync + by * inSync.length,
+      leaderless: row.leaderless - by * Number(reason === null),
+      handingOver: row.handingOver + by * Number(reason === 'opening' || reason === 'fenced'),
+      short: row.short - by * Number(inSync.length >= resource.replicationFactor),
+    };
+    if (next.copiesHeld === 0) this.byResource.delete(key);
+    else this.byResource.set(key, next);
+  }
+
+  /** Returns the sorted keys of the resources. It starts from the last order, which makes sorting cheap. */
+  keysOf(resources: Rows['resources']): readonly string[] {
+    const kept = this.#order.filter((key) => resources.has(key));
+    if (kept.length === resources.size) return (this.#order = kept);
+    return (this.#order = [...new Set([...kept, ...resources.keys()])].sort(compareStrings));
+  }
+}
+
+const runningReplication = runningCount(() => new ReplicationCount());
+
+/** Returns one row per resource, sorted by key. */
+export const countReplication = perRevision((state, clock): Promise<ReplicationRow[]> =>
+  runningReplication(state, clock, (kept, { resources }) =>
+    mapInSlices(
+      kept.keysOf(resources),
+      clock,
+      (key) => kept.byResource.get(key) ?? unplacedRow(key, resources.get(key)!),
+    ),
+  ),
+);
 
 /** Adds up all rows. */
 export function sumReplication(
@@ -72,19 +94,25 @@ export function sumReplication(
   return sum;
 }
 
-/** Counts the shards that have a `minInSync` above 1 and fewer copies in sync, also by resource. */
-export const countBelowMinInSync = perRevisionInSlices(async (state, clock) => {
-  const below = { count: 0, byResource: new Map<string, number>() };
-  const demanding = [...state.resources].filter(([, { minInSync = 1 }]) => minInSync > 1);
-  const needed = new Map(demanding.map(([key, { minInSync }]) => [key, minInSync]));
-  await inSlices(needed.size === 0 ? [] : state.assignments.list(), clock, ({ shard, inSync }) => {
-    const { resource } = splitShard(shard);
-    if (inSync.length >= (needed.get(resource) ?? 0)) return;
-    below.byResource.set(resource, (below.byResource.get(resource) ?? 0) + 1);
-    below.count++;
-  });
-  return below;
+const runningBelowMinInSync = runningCount(() => {
+  const byResource = new Map<string, number>();
+  return {
+    byResource,
+    count({ shard, inSync }, by, { resources }) {
+      const { resource } = splitShard(shard);
+      const needed = resources.get(resource)?.minInSync ?? 1;
+      if (needed > 1 && inSync.length < needed) addTo(byResource, resource, by);
+    },
+  };
 });
+
+/** Counts the shards that have a `minInSync` above 1 and fewer copies in sync, also by resource. */
+export const countBelowMinInSync = perRevision((state, clock) =>
+  runningBelowMinInSync(state, clock, ({ byResource }) => ({
+    count: [...byResource.values()].reduce((sum, shards) => sum + shards, 0),
+    byResource: new Map(byResource),
+  })),
+);
 
 /** Returns the rows of the resources that lack copies. Workers keep no records, so their resources never do. */
 export function lackingCopies({ resources }: StateView, rows: readonly ReplicationRow[]): ReplicationRow[] {

@@ -1,15 +1,8 @@
-import {
-  compareStrings,
-  hasWorkerLabel,
-  isLive,
-  LabelIndex,
-  mayHold,
-  resourceKey,
-  splitShard,
-  type Resource,
-} from '../../placement/model/index.ts';
+import { addTo, compareStrings, hasWorkerLabel, mayHold, splitShard } from '../../placement/model/index.ts';
 import { inSlices } from '../platform/slices.ts';
-import { perRevisionInSlices } from './per-revision.ts';
+import type { ResourceRow } from '../state/index.ts';
+import { perRevision } from './per-revision.ts';
+import { runningCount, type Rows } from './running-count.ts';
 
 /** How well a resource keeps its constraints and leader zones. */
 export interface RulesRow {
@@ -25,45 +18,51 @@ export interface RulesRow {
   readonly ledElsewhere: number;
 }
 
-interface Tally {
-  readonly rules: Resource;
-  readonly firstZone: string | undefined;
-  readonly row: { -readonly [K in keyof RulesRow]: RulesRow[K] };
+function firstZoneOf({ leaderZones }: ResourceRow, { pools }: Rows): string | undefined {
+  return (leaderZones ?? pools.policy.leaderZones)?.[0];
 }
 
-/** Returns a row for each resource with constraints or leader zones, sorted by key. */
-export const countRules = perRevisionInSlices(async (state, clock): Promise<RulesRow[]> => {
-  const { policy } = state;
-  const firstZoneOf = ({ leaderZones }: Resource): string | undefined =>
-    (leaderZones ?? policy.leaderZones)?.[0];
-  const ruled = [...state.resources.values()].filter(
-    (each) => (each.constraints ?? firstZoneOf(each)) !== undefined,
-  );
-  if (ruled.length === 0) return [];
-  const brokers = new Map(state.brokers);
-  const assignments = state.assignments.list();
-  const live = new LabelIndex([...brokers.values()].filter(isLive));
-  const tallies = new Map<string, Tally>();
-  const add = (rules: Resource): void => {
-    const fitting = rules.constraints ? live.fitting(rules).length : Infinity;
-    const resource = resourceKey(rules);
-    const isUnused = fitting === 0 && hasWorkerLabel(rules.constraints?.brokers);
-    const brokersLacking = isUnused ? 0 : Math.max(0, rules.replicationFactor - fitting);
-    tallies.set(resource, {
-      rules,
-      firstZone: firstZoneOf(rules),
-      row: { resource, brokersLacking, misplaced: 0, ledElsewhere: 0 },
-    });
+function hasRules(resource: ResourceRow, rows: Rows): boolean {
+  return (resource.constraints ?? firstZoneOf(resource, rows)) !== undefined;
+}
+
+const running = runningCount(() => {
+  const misplaced = new Map<string, number>();
+  const ledElsewhere = new Map<string, number>();
+  return {
+    misplaced,
+    ledElsewhere,
+    count({ shard, leader, replicas }, by, rows) {
+      const key = splitShard(shard).resource;
+      const resource = rows.resources.get(key);
+      if (resource === undefined || !hasRules(resource, rows)) return;
+      for (const id of replicas) {
+        const broker = rows.brokers.get(id);
+        if (broker !== undefined && !mayHold(broker, resource)) addTo(misplaced, key, by);
+      }
+      const firstZone = firstZoneOf(resource, rows);
+      if (firstZone !== undefined && rows.brokers.get(leader)?.zone !== firstZone)
+        addTo(ledElsewhere, key, by);
+    },
   };
-  await inSlices(ruled, clock, add);
-  await inSlices(assignments, clock, ({ shard, leader, replicas }) => {
-    const tally = tallies.get(splitShard(shard).resource);
-    if (tally === undefined) return;
-    const { rules, firstZone, row } = tally;
-    row.misplaced += replicas
-      .flatMap((id) => brokers.get(id) ?? [])
-      .filter((broker) => !mayHold(broker, rules)).length;
-    if (firstZone !== undefined && brokers.get(leader)?.zone !== firstZone) row.ledElsewhere += 1;
-  });
-  return [...tallies.values()].map(({ row }) => row).sort((a, b) => compareStrings(a.resource, b.resource));
 });
+
+/** Returns a row for each resource with constraints or leader zones, sorted by key. */
+export const countRules = perRevision((state, clock): Promise<RulesRow[]> =>
+  running(state, clock, async ({ misplaced, ledElsewhere }, rows) => {
+    const found: RulesRow[] = [];
+    await inSlices([...rows.resources.keys()], clock, (key) => {
+      const resource = rows.resources.get(key)!;
+      if (!hasRules(resource, rows)) return;
+      const fitting = resource.constraints ? rows.pools.of(resource).liveList.length : Infinity;
+      const isUnused = fitting === 0 && hasWorkerLabel(resource.constraints?.brokers);
+      found.push({
+        resource: key,
+        brokersLacking: isUnused ? 0 : Math.max(0, resource.replicationFactor - fitting),
+        misplaced: misplaced.get(key) ?? 0,
+        ledElsewhere: ledElsewhere.get(key) ?? 0,
+      });
+    });
+    return found.sort((a, b) => compareStrings(a.resource, b.resource));
+  }),
+);

@@ -1,7 +1,17 @@
 import { LoadCount, type LoadRatios } from '../../placement/layout/index.ts';
-import { compareShards, compareStrings, policyInForce } from '../../placement/model/index.ts';
+import {
+  addTo,
+  compareShards,
+  compareStrings,
+  entryOf,
+  policyInForce,
+  splitShard,
+} from '../../placement/model/index.ts';
+import type { Clock } from '../platform/clock.ts';
 import { inSlices } from '../platform/slices.ts';
-import { perRevisionInSlices } from './per-revision.ts';
+import type { AssignmentRow } from '../state/index.ts';
+import { perRevision } from './per-revision.ts';
+import { runningCount, type Rows } from './running-count.ts';
 
 const MAX_HOTTEST = 10;
 /** A broker counts as overloaded at this multiple of its fair share. */
@@ -37,32 +47,57 @@ export interface LoadFigures {
   readonly tooHot: LoadRatios['tooHot'];
 }
 
+/** The whole numbers among the figures. Loads are added up anew, since fractions cannot be taken back exactly. */
+class WholeCounts {
+  readonly leaderships = new Map<string, number>();
+  readonly copies = new Map<string, number>();
+  readonly bytes = new Map<string, number>();
+  measuredShards = 0;
+
+  count({ leader, replicas, load, sizeBytes = 0 }: AssignmentRow, by: 1 | -1): void {
+    addTo(this.leaderships, leader, by);
+    for (const id of replicas) {
+      addTo(this.copies, id, by);
+      addTo(this.bytes, id, by * sizeBytes);
+    }
+    if (load !== undefined) this.measuredShards += by;
+  }
+}
+
+const running = runningCount(() => new WholeCounts());
+
 /** Adds up load by resource and broker, and compares each broker with its bound, as the planner does. */
-export const sumShardLoad = perRevisionInSlices(async (state, clock): Promise<LoadFigures> => {
-  const { policy } = state;
-  const brokers = [...state.brokers.values()].sort((a, b) => compareStrings(a.id, b.id));
-  const shown = brokers.filter(({ id, lifecycle }) => lifecycle === 'live' || state.copies.has(id));
-  const count = new LoadCount({ brokers, resources: state.resources.values(), policy });
+export const sumShardLoad = perRevision((state, clock) =>
+  running(state, clock, (counts, rows) => sumLoads(counts, rows, clock)),
+);
+
+async function sumLoads(
+  { leaderships, copies, bytes, measuredShards }: WholeCounts,
+  { pools, resources, assignments }: Rows,
+  clock: Clock,
+): Promise<LoadFigures> {
+  const { policy } = pools;
+  const shown = pools.brokers.rows.filter(({ id, lifecycle }) => lifecycle === 'live' || copies.has(id));
+  const count = new LoadCount(pools, resources);
   const byResource = new Map<string, Map<string, number>>();
   const led = new Map<string, number>();
-  const leaderships = new Map<string, number>();
-  const bytes = new Map<string, number>();
   const hottest: LoadedShard[] = [];
-  let measuredShards = 0;
-  await inSlices(state.assignments.list(), clock, ({ shard, leader, replicas, load, sizeBytes = null }) => {
-    if (sizeBytes !== null) for (const id of replicas) add(bytes, id, sizeBytes);
-    add(leaderships, leader, 1);
-    if (load !== undefined) measuredShards++;
-    if (!load) return;
-    const resource = shard.slice(0, shard.lastIndexOf('/'));
-    const sums = byResource.get(resource) ?? new Map<string, number>();
-    byResource.set(resource, sums);
-    add(sums, leader, load);
-    add(led, leader, load);
-    const row = { shard, leader, load, sizeBytes };
-    count.add(row);
-    keepHottest(hottest, row);
-  });
+  await inSlices(
+    measuredShards > 0 ? assignments : [],
+    clock,
+    ({ shard, leader, load, sizeBytes = null }) => {
+      if (!load) return;
+      addTo(
+        entryOf(byResource, splitShard(shard).resource, () => new Map<string, number>()),
+        leader,
+        load,
+      );
+      addTo(led, leader, load);
+      const row = { shard, leader, load, sizeBytes };
+      count.add(row);
+      keepHottest(hottest, row);
+    },
+  );
   const ratios = count.ratios();
   const bounds = new Map(ratios?.brokers.map((row) => [row.broker, row]));
   const perShard = (id: string): number => (led.get(id) ?? 0) / (leaderships.get(id) ?? NaN);
@@ -70,11 +105,14 @@ export const sumShardLoad = perRevisionInSlices(async (state, clock): Promise<Lo
   const isOverloaded = (id: string): boolean =>
     (led.get(id) ?? 0) >= FAR_ABOVE * (bounds.get(id)?.fairShare ?? Infinity) &&
     (perShard(id) > HOTTER * coolest || leaderships.size === 1);
-  const sorted = [...byResource].sort(([a], [b]) => compareStrings(a, b));
+  const sums: Record<string, Record<string, number>> = {};
+  await inSlices([...byResource.keys()].sort(compareStrings), clock, (key) => {
+    sums[key] = Object.fromEntries(byResource.get(key)!);
+  });
   return {
     tolerance: policyInForce(policy).loadTolerance,
     measuredShards,
-    resources: Object.fromEntries(sorted.map(([key, sums]) => [key, Object.fromEntries(sums)])),
+    resources: sums,
     brokers: shown.map(({ id }) => ({
       broker: id,
       load: led.get(id) ?? 0,
@@ -88,10 +126,6 @@ export const sumShardLoad = perRevisionInSlices(async (state, clock): Promise<Lo
     hottest,
     tooHot: ratios?.tooHot ?? [],
   };
-});
-
-function add(sums: Map<string, number>, key: string, amount: number): void {
-  sums.set(key, (sums.get(key) ?? 0) + amount);
 }
 
 function keepHottest(hottest: LoadedShard[], row: LoadedShard): void {

@@ -1,46 +1,42 @@
-import { ShareTable, type ShareRole, type ZoneFigures } from '../../placement/layout/index.ts';
+import { ShardTally, ShareTable, type ShareRole, type ZoneFigures } from '../../placement/layout/index.ts';
 import { compareStrings } from '../../placement/model/index.ts';
 import type { Clock } from '../platform/clock.ts';
-import { inSlices, mapInSlices } from '../platform/slices.ts';
+import { stepsInSlices } from '../platform/slices.ts';
 import type { StateView } from '../state/index.ts';
-import { perRevisionInSlices } from './per-revision.ts';
+import { perRevision } from './per-revision.ts';
+import { runningCount, type Rows } from './running-count.ts';
 
-interface RankedShares {
-  readonly table: ShareTable;
-  /** The resources, with the most unbalanced first. */
-  readonly ranking: readonly { readonly resource: string; readonly distance: number }[];
-}
+const runningTally = runningCount(() => new ShardTally());
+const tables = new WeakMap<Rows, ShareTable>();
 
-/** Counts leaderships and copies by resource and broker. */
-export const countShares = perRevisionInSlices(async (state, clock): Promise<ShareTable> => {
-  const table = new ShareTable({
-    brokers: [...state.brokers.values()],
-    resources: [...state.resources.values()],
-    policy: state.policy,
-    clusterVersion: state.clusterVersion,
+/** Lets `read` use the counts by resource and broker. It must not keep the table. */
+export function withShares<T>(
+  state: StateView,
+  clock: Clock,
+  read: (table: ShareTable) => Promise<T>,
+): Promise<T> {
+  return runningTally(state, clock, (tally, rows) => {
+    if (tables.get(rows)?.tally !== tally) tables.set(rows, new ShareTable(rows, rows.pools, tally));
+    return read(tables.get(rows)!);
   });
-  // Rows are immutable, so this list shows the state as it is now.
-  await inSlices(state.assignments.list(), clock, (row) => table.add(row));
-  return table;
-});
+}
 
 /** Computes what the zones cost. A cluster without zones skips the count. */
-export async function countZoneFigures(state: StateView, clock: Clock): Promise<ZoneFigures> {
+export const countZoneFigures = perRevision(async (state, clock): Promise<ZoneFigures> => {
   const hasZones = [...state.brokers.values()].some(({ zone }) => zone !== null);
-  return hasZones ? (await countShares(state, clock)).zoneFigures : {};
-}
+  return hasZones ? withShares(state, clock, (table) => stepsInSlices(table.zoneFigures(), clock)) : {};
+});
 
-function ranked(role: ShareRole): (state: StateView, clock: Clock) => Promise<RankedShares> {
-  return perRevisionInSlices(async (state, clock) => {
-    const table = await countShares(state, clock);
-    const ranking = await mapInSlices(table.resources, clock, (resource) => ({
-      resource,
-      distance: table.distance(role, resource),
-    }));
-    ranking.sort((a, b) => b.distance - a.distance || compareStrings(a.resource, b.resource));
-    return { table, ranking };
-  });
-}
+type Ranking = readonly { readonly resource: string; readonly distance: number }[];
 
-/** Ranks the resources by how far their brokers are from their shares, for leaders and for copies. */
-export const rankShares = { leaders: ranked('leaders'), copies: ranked('copies') };
+const rankings = { leaders: new WeakMap<ShareTable, Ranking>(), copies: new WeakMap<ShareTable, Ranking>() };
+
+/** Ranks the resources by how far their brokers are from their shares, with the most unbalanced first. */
+export async function rankShares(table: ShareTable, role: ShareRole, clock: Clock): Promise<Ranking> {
+  if (!rankings[role].has(table)) {
+    const distances = await stepsInSlices(table.distances(role), clock);
+    distances.sort((a, b) => b.distance - a.distance || compareStrings(a.resource, b.resource));
+    rankings[role].set(table, distances);
+  }
+  return rankings[role].get(table)!;
+}

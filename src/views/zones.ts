@@ -1,14 +1,8 @@
-import {
-  compareShards,
-  isLive,
-  LabelIndex,
-  splitShard,
-  type Resource,
-  type ZonePolicy,
-} from '../../placement/model/index.ts';
-import type { AssignmentRow } from '../state/index.ts';
+import { compareShards, entryOf, splitShard, type ZonePolicy } from '../../placement/model/index.ts';
 import { inSlices } from '../platform/slices.ts';
-import { perRevisionInSlices } from './per-revision.ts';
+import type { AssignmentRow, ResourceRow } from '../state/index.ts';
+import { perRevision } from './per-revision.ts';
+import { runningCount, type Rows } from './running-count.ts';
 
 /** The shards that break one zone policy. */
 export interface ZoneBreach {
@@ -23,65 +17,75 @@ export interface ZoneBreach {
   };
 }
 
-/**
- * Finds the shards that break the zone policy `majority` or `zone`. Returns `null` if no resource with several copies
- * has either.
- */
-export const findZoneBreaches = perRevisionInSlices(async (state, clock): Promise<ZoneBreach[] | null> => {
-  const { zonePolicy: usual } = state.policy;
-  const zoned = [...state.resources].filter(
-    ([, { zonePolicy, replicationFactor }]) => (zonePolicy ?? usual) !== 'broker' && replicationFactor > 1,
-  );
-  if (zoned.length === 0) return null;
-  const brokers = new Map(state.brokers);
-  const assignments = state.assignments.list();
-  const live = new LabelIndex([...brokers.values()].filter(isLive));
-  const rules = new Map<string, Rule>();
-  await inSlices(zoned, clock, ([key, resource]) =>
-    rules.set(key, ruleOf(resource, resource.zonePolicy ?? usual, live)),
-  );
-  const breaches = new Map<ZonePolicy, ZoneBreach>();
-  await inSlices(assignments, clock, (row) => {
-    const rule = rules.get(splitShard(row.shard).resource);
-    if (rule === undefined) return;
-    const zones = presentCopies(row).map((id) => brokers.get(id)?.zone);
-    const named = zones.filter((zone) => typeof zone === 'string');
-    const distinct = [...new Set(named)];
-    // A shard whose named zones all differ breaks no rule, since a broker without a zone counts as its own
-    // zone.
-    if (distinct.length === named.length) return;
-    const counts = distinct.map((zone) => named.filter((each) => each === zone).length);
-    const inZone = Math.max(...counts);
-    const span = zones.length - named.length + distinct.length;
-    if (inZone <= rule.mostInZone && span >= Math.min(rule.span, zones.length)) return;
-    const { policy } = rule;
-    const before = breaches.get(policy);
-    const first =
-      before !== undefined && compareShards(before.first.shard, row.shard) < 0
-        ? before.first
-        : { shard: row.shard, zone: distinct[counts.indexOf(inZone)] ?? '', inZone, copies: zones.length };
-    breaches.set(policy, { policy, shards: (before?.shards ?? 0) + 1, first });
-  });
-  return [...breaches.values()];
+/** The shards of one resource that have two copies in some zone, by the number of zones that they span. */
+type Doubled = Map<number, Map<string, ZoneBreach['first']>>;
+
+/** Returns a resource's zone policy, or `null` if it has no rule to break. */
+function strictPolicyOf({ zonePolicy, replicationFactor }: ResourceRow, { pools }: Rows): ZonePolicy | null {
+  const policy = zonePolicy ?? pools.policy.zonePolicy;
+  return policy === 'broker' || replicationFactor === 1 ? null : policy;
+}
+
+const runningDoubles = runningCount(() => {
+  const byResource = new Map<string, Doubled>();
+  return {
+    byResource,
+    count(row, by, rows) {
+      const key = splitShard(row.shard).resource;
+      const resource = rows.resources.get(key);
+      if (resource === undefined || strictPolicyOf(resource, rows) === null) return;
+      const zones = presentCopies(row).map((id) => rows.brokers.get(id)?.zone);
+      const named = zones.filter((zone) => typeof zone === 'string');
+      const distinct = [...new Set(named)];
+      // A shard whose named zones all differ breaks no rule, since a broker without a zone counts as its own
+      // zone.
+      if (distinct.length === named.length) return;
+      const counts = distinct.map((zone) => named.filter((each) => each === zone).length);
+      const inZone = Math.max(...counts);
+      if (strictPolicyOf(resource, rows) === 'majority' && 2 * inZone < resource.replicationFactor) return;
+      const span = zones.length - named.length + distinct.length;
+      const doubled = entryOf(byResource, key, (): Doubled => new Map());
+      const shards = entryOf(doubled, span, () => new Map<string, ZoneBreach['first']>());
+      const { shard } = row;
+      if (by > 0)
+        shards.set(shard, { shard, zone: distinct[counts.indexOf(inZone)]!, inZone, copies: zones.length });
+      else shards.delete(shard);
+      if (shards.size === 0) doubled.delete(span);
+      if (doubled.size === 0) byResource.delete(key);
+    },
+  };
 });
 
-interface Rule {
-  readonly policy: ZonePolicy;
-  readonly mostInZone: number;
-  /** The fewest zones that a shard must span. */
-  readonly span: number;
-}
-
 /**
- * Returns the limits that a zone policy sets for a resource. `majority` applies whatever zones exist, while
- * `zone` asks only for the zones that have a live broker.
+ * Finds the shards that break the zone policy `majority` or `zone`. Returns `null` if no resource with several copies
+ * has either. `majority` applies whatever zones exist, while `zone` asks only for the zones that have a live broker.
  */
-function ruleOf(resource: Resource, policy: ZonePolicy, live: LabelIndex): Rule {
-  const { replicationFactor } = resource;
-  if (policy === 'majority') return { policy, mostInZone: Math.floor((replicationFactor - 1) / 2), span: 1 };
-  const zones = live.fitting(resource).map(({ id, zone }) => zone ?? `/${id}`);
-  return { policy, mostInZone: Infinity, span: Math.min(replicationFactor, new Set(zones).size) };
-}
+export const findZoneBreaches = perRevision((state, clock): Promise<ZoneBreach[] | null> =>
+  runningDoubles(state, clock, async ({ byResource }, rows) => {
+    if ([...rows.resources.values()].every((resource) => strictPolicyOf(resource, rows) === null))
+      return null;
+    const breaches = new Map<ZonePolicy, ZoneBreach>();
+    const broken: { policy: ZonePolicy; first: ZoneBreach['first'] }[] = [];
+    await inSlices([...byResource], clock, ([key, doubled]) => {
+      const resource = rows.resources.get(key)!;
+      const policy = strictPolicyOf(resource, rows)!;
+      const zones = Math.min(resource.replicationFactor, rows.pools.of(resource).zones.length);
+      for (const [span, shards] of doubled)
+        if (policy === 'majority' || span < zones)
+          for (const first of shards.values()) broken.push({ policy, first });
+    });
+    await inSlices(broken, clock, ({ policy, first }) => {
+      const before = breaches.get(policy);
+      const isLater = before !== undefined && compareShards(before.first.shard, first.shard) < 0;
+      breaches.set(policy, {
+        policy,
+        shards: (before?.shards ?? 0) + 1,
+        first: isLater ? before.first : first,
+      });
+    });
+    return [...breaches.values()].sort((a, b) => compareShards(a.first.shard, b.first.shard));
+  }),
+);
 
 /**
  * Returns the copies that count for the zone policy. A copy that replaces another counts only once its move

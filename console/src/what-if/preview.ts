@@ -113,8 +113,7 @@ function sidesOf(before: ClusterFile, after: ClusterFile, shards: readonly strin
 }
 
 function sideOf(cluster: ClusterFile, resources: readonly string[]): Side {
-  const table = new ShareTable(cluster);
-  for (const row of cluster.assignments) table.add(row);
+  const table = ShareTable.of(cluster);
   return {
     brokers: table.brokers,
     leaders: table.row('leaders', null),

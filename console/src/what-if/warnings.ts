@@ -1,4 +1,4 @@
-import { ShareTable } from '../../../placement/layout/index.ts';
+import { finish, ShareTable } from '../../../placement/layout/index.ts';
 import type { ClusterFile, Levels, WaitingRow } from '../../../placement/model/index.ts';
 import { raisedLosses } from '../../../placement/model/layout/zone-losses.ts';
 import { riskSentences } from '../../../placement/model/layout/zone-risks.ts';
@@ -51,9 +51,7 @@ export function zoneWarnings(
   { zoneLosses: after }: Pick<Levels, 'zoneLosses'>,
 ): string[] {
   if (after === undefined) return [];
-  const table = new ShareTable(start);
-  for (const row of start.assignments) table.add(row);
-  const before = table.zoneFigures.zoneLosses;
+  const before = finish(ShareTable.of(start).zoneFigures()).zoneLosses;
   if (before === undefined) return [];
   return riskSentences(raisedLosses(before, after)).map(
     (text) => `${text[0]!.toUpperCase()}${text.slice(1)}.`,

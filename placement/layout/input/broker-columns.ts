@@ -17,6 +17,9 @@ export class BrokerColumns {
   readonly rows: readonly Broker[];
   readonly index: ReadonlyMap<string, number>;
   readonly labels: LabelIndex;
+  readonly inWhole: Int32Array;
+  /** The reverse of `inWhole`, or `null` if these are all brokers. */
+  readonly fromWhole: ReadonlyMap<number, number> | null;
   readonly weight: Int32Array;
   readonly cap: Int32Array;
   readonly hash: Int32Array;
@@ -29,12 +32,15 @@ export class BrokerColumns {
   readonly hasWorkers: boolean;
   readonly hasUnreachable: boolean;
 
-  constructor(brokers: readonly Broker[]) {
+  /** @param whole - the columns of all brokers, if these are only some of them */
+  constructor(brokers: readonly Broker[], whole?: BrokerColumns) {
     const rows = (this.rows = brokers.toSorted((a, b) => compareStrings(a.id, b.id)));
     const nowhere = rows.length;
     this.index = new Map(rows.map((row, b) => [row.id, b]));
     if (this.index.size !== rows.length) throw new Error('two brokers have the same id');
     this.labels = new LabelIndex(rows);
+    this.inWhole = this.column(({ id }, b) => whole?.index.get(id) ?? b, whole?.rows.length ?? nowhere);
+    this.fromWhole = whole === undefined ? null : new Map(Array.from(this.inWhole, (b, own) => [b, own]));
     this.weight = this.column((row) => row.weight, 1);
     this.cap = this.column((row) => row.maxShards ?? NO_CAP, NO_CAP);
     this.hash = this.column((row) => hashText(row.id), 0);

@@ -58,7 +58,7 @@ interface Circumstances {
  * table.
  *
  * A *pool* is a table of the same brokers as one resource sees them. In a pool, a broker that breaks the
- * resource's constraints counts as draining.
+ * resource's constraints counts as draining. A *narrow* pool leaves such brokers out, and has indexes of its own.
  */
 export class BrokerTable {
   readonly rows: readonly Broker[];
@@ -67,6 +67,8 @@ export class BrokerTable {
    * has an entry in every array.
    */
   readonly nowhere: number;
+  /** The index of each broker in the table of all brokers. Only in a narrow pool is that another index. */
+  readonly inWhole: Int32Array;
   readonly weight: Int32Array;
   readonly cap: Int32Array;
   readonly hash: Int32Array;
@@ -91,8 +93,6 @@ export class BrokerTable {
    */
   readonly groups: readonly (readonly number[])[];
   readonly groupOf: Int32Array;
-  /** The brokers that are live, but break the constraints of this pool. */
-  readonly excluded: readonly number[];
   /**
    * For each broker, 1 if the broker is *open*: live, and taking new copies. The other live brokers are
    * *closed*, and only keep their copies.
@@ -126,6 +126,7 @@ export class BrokerTable {
   readonly #hasUnreachable: boolean;
   readonly #circumstances: Circumstances;
   readonly #pools = new Map<string, BrokerTable>();
+  #excluded: readonly number[] | undefined;
 
   /** @param brokers - the rows, or for a pool the columns of the table that it belongs to */
   constructor(
@@ -136,6 +137,7 @@ export class BrokerTable {
     const columns = (this.#columns = brokers instanceof BrokerColumns ? brokers : new BrokerColumns(brokers));
     const rows = (this.rows = columns.rows);
     this.nowhere = rows.length;
+    this.inWhole = columns.inWhole;
     this.weight = columns.weight;
     this.cap = columns.cap;
     this.hash = columns.hash;
@@ -154,7 +156,6 @@ export class BrokerTable {
       this.groupOf[b] = columns.groupOf[b]!;
     }
     this.zones = columns.byZone(this.liveList);
-    this.excluded = columns.liveByZone.filter((b) => this.live[b] === 0);
     this.open = this.liveList.filter((b) => this.takes[b] === 1);
     this.openGroups = this.groups.map((group) =>
       group.filter((b) => this.takes[b] === 1 || b === this.nowhere),
@@ -180,6 +181,21 @@ export class BrokerTable {
       return this.openRank(b);
     }, RANK.leaving);
     this.leading = this.best(this.open);
+  }
+
+  /** The brokers that are live, but break the constraints of this pool. */
+  get excluded(): readonly number[] {
+    return (this.#excluded ??= this.#columns.liveByZone.filter((b) => this.live[b] === 0));
+  }
+
+  /** Returns the brokers that meet the constraints of a resource. */
+  fitting(resource: Ruled): Broker[] {
+    return this.#columns.labels.fitting(resource);
+  }
+
+  /** Returns a table of only these brokers, whose pools are narrow. */
+  narrowedTo(brokers: readonly Broker[]): BrokerTable {
+    return new BrokerTable(new BrokerColumns(brokers, this.#columns), null, this.#circumstances);
   }
 
   /**
@@ -227,6 +243,10 @@ export class BrokerTable {
     return this.#circumstances.late?.has(this.id(b)) === true;
   }
 
+  isLeading(b: number): boolean {
+    return this.takes[b] === 1 && this.rank[b] === this.rank[this.leading[0]!];
+  }
+
   /** Whether the broker is open, but ranks behind the others because it is late. */
   ranksLate(b: number): boolean {
     return this.rank[b]! >= RANK.late && this.rank[b] !== RANK.barred;
@@ -243,7 +263,7 @@ export class BrokerTable {
    * cordon or a drain.
    */
   isLastChoice(b: number): boolean {
-    return this.rank[b]! >= RANK.damped && !this.leading.includes(b);
+    return this.rank[b]! >= RANK.damped && !this.isLeading(b);
   }
 
   /**
@@ -276,6 +296,11 @@ export class BrokerTable {
 
   find(id: string): number | undefined {
     return this.#columns.index.get(id);
+  }
+
+  /** The reverse of `inWhole`. A broker that is left out of this pool is `nowhere`. */
+  fromWhole(b: number): number {
+    return this.#columns.fromWhole === null ? b : (this.#columns.fromWhole.get(b) ?? this.nowhere);
   }
 
   /** @throws {Error} If the snapshot has no such broker; assignments never name one. */

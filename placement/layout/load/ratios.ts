@@ -8,8 +8,9 @@ import {
   type Policy,
   type Resource,
 } from '../../model/index.ts';
-import { BrokerTable, RANK } from '../input/brokers.ts';
-import { fairShares, connectPools, meanWithin, type PoolLoad } from './shares.ts';
+import { RANK, type BrokerTable } from '../input/brokers.ts';
+import { Pools } from '../report/pools.ts';
+import { fairShares, connectPools, meansWithin, type PoolLoad } from './shares.ts';
 
 /** The most shards that `tooHot` names. */
 const MOST_NAMED = 5;
@@ -59,10 +60,9 @@ export interface LoadRatios {
  *
  * @returns `null` if no shard has a load, or if no broker could take any.
  */
-export function measureLoadRatios(
-  rows: LoadRows & { readonly assignments: Iterable<Led> },
-): LoadRatios | null {
-  const count = new LoadCount(rows);
+export function measureLoadRatios(rows: LoadRows): LoadRatios | null {
+  const pools = new Pools([...rows.brokers], rows.policy);
+  const count = new LoadCount(pools, new Map([...rows.resources].map((row) => [resourceKey(row), row])));
   for (const row of rows.assignments) count.add(row);
   return count.ratios();
 }
@@ -70,6 +70,7 @@ export function measureLoadRatios(
 interface LoadRows {
   readonly brokers: Iterable<Broker>;
   readonly resources: Iterable<Resource>;
+  readonly assignments: Iterable<Led>;
   readonly policy: Policy;
 }
 
@@ -77,36 +78,32 @@ type Led = Pick<Assignment, 'shard' | 'leader' | 'load'>;
 
 /** Computes `measureLoadRatios` from one assignment at a time, so that a caller can do it in slices. */
 export class LoadCount {
-  readonly #brokers: BrokerTable;
+  readonly #pools: Pools;
   readonly #resources: ReadonlyMap<string, Resource>;
-  readonly #pools = new Map<Resource, BrokerTable>();
-  readonly #policy: Policy;
   readonly #tally: LoadTally<string>;
 
-  constructor({ brokers, resources, policy }: LoadRows) {
-    this.#brokers = new BrokerTable([...brokers]);
-    this.#resources = new Map([...resources].map((row) => [resourceKey(row), row]));
-    this.#policy = policy;
-    this.#tally = new LoadTally(this.#brokers, (shard) => shard);
+  constructor(pools: Pools, resources: ReadonlyMap<string, Resource>) {
+    this.#pools = pools;
+    this.#resources = resources;
+    this.#tally = new LoadTally(pools.brokers, (shard) => shard);
   }
 
   add({ shard, leader, load = 0 }: Led): void {
     const resource = load > 0 ? this.#resources.get(splitShard(shard).resource) : undefined;
     if (resource === undefined) return;
-    const pool = this.#pools.get(resource) ?? this.#brokers.poolOf(resource, this.#policy);
-    this.#pools.set(resource, pool);
-    this.#tally.add(pool, this.#brokers.find(leader) ?? this.#brokers.nowhere, shard, load);
+    const { brokers } = this.#pools;
+    this.#tally.add(this.#pools.of(resource), brokers.find(leader) ?? brokers.nowhere, shard, load);
   }
 
   ratios(): LoadRatios | null {
-    return this.#tally.ratios(this.#policy.loadTolerance ?? 0);
+    return this.#tally.ratios(this.#pools.policy.loadTolerance ?? 0);
   }
 }
 
 type Loaded = Omit<HotShard, 'share'>;
 
-interface PoolTally {
-  total: number;
+interface PoolTally extends PoolLoad {
+  load: number;
   /** The pool's hottest shards, the hottest first. */
   readonly hottest: Loaded[];
 }
@@ -130,7 +127,7 @@ export class LoadTally<Shard> {
   readonly #led: Float64Array;
   readonly #pools = new Map<BrokerTable, PoolTally>();
   /** For each broker, the hottest shard that the broker leads, among the shards whose load is shared. */
-  readonly #hottest: ({ readonly load: number; readonly pool: BrokerTable } | undefined)[] = [];
+  readonly #hottest: ({ readonly load: number; readonly pool: PoolTally } | undefined)[] = [];
 
   /** @param keyOf - returns the key of a shard. It is called only for the hottest shards */
   constructor(brokers: BrokerTable, keyOf: (shard: Shard) => string) {
@@ -142,11 +139,12 @@ export class LoadTally<Shard> {
   add(pool: BrokerTable, leader: number, shard: Shard, load: number): void {
     this.#led[leader]! += load;
     // A cordoned broker keeps its load, so that load is not part of what the other brokers share.
-    if (pool.rank[leader] === RANK.cordoned || pool.leading.length === 0) return;
-    if (!this.#pools.has(pool)) this.#pools.set(pool, { total: 0, hottest: [] });
+    if (pool.rank[pool.fromWhole(leader)] === RANK.cordoned || pool.leading.length === 0) return;
+    if (!this.#pools.has(pool))
+      this.#pools.set(pool, { members: pool.leading.map((b) => pool.inWhole[b]!), load: 0, hottest: [] });
     const sum = this.#pools.get(pool)!;
-    sum.total += load;
-    if (load > (this.#hottest[leader]?.load ?? 0)) this.#hottest[leader] = { load, pool };
+    sum.load += load;
+    if (load > (this.#hottest[leader]?.load ?? 0)) this.#hottest[leader] = { load, pool: sum };
     const { hottest } = sum;
     if (hottest.length === MOST_NAMED && load < hottest[MOST_NAMED - 1]!.load) return;
     const loaded = { shard: this.#keyOf(shard), load };
@@ -157,15 +155,12 @@ export class LoadTally<Shard> {
 
   groups(): LoadGroup[] {
     const { weight } = this.#brokers;
-    const pools = this.#poolLoads();
-    return connectPools(pools).map((members) => {
-      const mean = meanWithin(members, pools, weight);
+    return connectPools([...this.#pools.values()]).map(({ members, pools }) => {
+      const meanWithin = meansWithin(pools, weight);
+      const mean = meanWithin(members);
       let bound = mean;
-      for (const [{ leading }, { hottest }] of this.#pools) {
-        if (!members.includes(leading[0]!)) continue;
-        const alone = hottest[0]!.load / this.#largestWeight(leading);
-        bound = Math.max(bound, alone, meanWithin(leading, pools, weight));
-      }
+      for (const { members: leading, hottest } of pools)
+        bound = Math.max(bound, hottest[0]!.load / this.#largestWeight(leading), meanWithin(leading));
       return { members, mean, bound };
     });
   }
@@ -194,7 +189,7 @@ export class LoadTally<Shard> {
       if (busiest === undefined || row.ratio > busiest.ratio) busiest = row;
       return row;
     });
-    const tooHot = [...this.#pools].flatMap(([{ leading }, { hottest }]) => {
+    const tooHot = [...this.#pools.values()].flatMap(({ members: leading, hottest }) => {
       const share = groupOf.get(leading[0]!)!.mean * this.#largestWeight(leading);
       return hottest.flatMap((row) =>
         row.load > share * toleranceToRatio(tolerance) ? { ...row, share } : [],
@@ -205,15 +200,14 @@ export class LoadTally<Shard> {
       : { brokers, busiest, tooHot: tooHot.sort(hotterFirst).slice(0, MOST_NAMED) };
   }
 
-  #poolLoads(without: ReadonlyMap<number, unknown> = new Map()): PoolLoad[] {
-    const apart = [...without.keys()].map((b) => this.#hottest[b]!);
-    return [...this.#pools].map(([pool, { total }]) => ({
-      members: pool.leading,
-      load: apart.reduce(
-        (rest, shard) => (shard.pool === pool ? Math.max(0, rest - shard.load) : rest),
-        total,
-      ),
-    }));
+  /** Returns the load of each pool, less the hottest shard of each of these brokers. */
+  #poolLoads(without: Iterable<number>): PoolLoad[] {
+    const rests = new Map(Array.from(this.#pools.values(), (pool) => [pool, pool.load]));
+    for (const b of without) {
+      const { pool, load } = this.#hottest[b]!;
+      rests.set(pool, Math.max(0, rests.get(pool)! - load));
+    }
+    return Array.from(rests, ([{ members }, load]) => ({ members, load }));
   }
 
   /**
@@ -224,11 +218,11 @@ export class LoadTally<Shard> {
     const { weight } = this.#brokers;
     const hot = new Map<number, number>();
     for (;;) {
-      const shares = fairShares(this.#poolLoads(hot), weight, new Set(hot.keys()));
+      const shares = fairShares(this.#poolLoads(hot.keys()), weight, new Set(hot.keys()));
       const known = hot.size;
       this.#hottest.forEach((shard, b) => {
-        if (shard === undefined || hot.has(b) || !shard.pool.leading.includes(b)) return;
-        const alone = (shard.load * weight[b]!) / this.#largestWeight(shard.pool.leading);
+        if (shard === undefined || hot.has(b) || !shard.pool.members.includes(b)) return;
+        const alone = (shard.load * weight[b]!) / this.#largestWeight(shard.pool.members);
         if (alone > shares[b]!) hot.set(b, alone);
       });
       if (hot.size === known) return shares.map((share, b) => hot.get(b) ?? share);

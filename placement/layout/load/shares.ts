@@ -1,5 +1,6 @@
 // Divides load among brokers as evenly as the constraints of resources allow (max-min fairness).
 // Example: only e1 and e2 may lead a load of 600, and any of e1, e2 and u1 a further 30. The fair shares are 300, 300 and 30.
+import { entryOf } from '../../model/index.ts';
 
 /** Load that only certain brokers may lead. */
 export interface PoolLoad {
@@ -7,29 +8,56 @@ export interface PoolLoad {
   readonly load: number;
 }
 
-/**
- * Returns the groups of brokers that can pass load to each other, directly or through other brokers. Each
- * group is sorted.
- */
-export function connectPools(pools: readonly Pick<PoolLoad, 'members'>[]): number[][] {
-  let groups: Set<number>[] = [];
-  for (const { members } of pools) {
-    const met = groups.filter((group) => members.some((b) => group.has(b)));
-    const joined = new Set([...members, ...met.flatMap((group) => [...group])]);
-    groups = [...groups.filter((group) => !met.includes(group)), joined];
-  }
-  return groups.map((group) => [...group].sort((a, b) => a - b));
+/** Brokers that can pass load to each other, directly or through other brokers, and the pools that link them. */
+export interface LinkedPools<Pool> {
+  /** The brokers, sorted. */
+  readonly members: readonly number[];
+  readonly pools: readonly Pool[];
 }
 
-/** Returns the load that only these brokers may lead, divided by their total weight. */
-export function meanWithin(
-  brokers: readonly number[],
+/** Sorts pools that have members into linked groups. The groups are in the order of their last pools. */
+export function connectPools<Pool extends PoolLoad>(pools: readonly Pool[]): LinkedPools<Pool>[] {
+  const parents = new Map<number, number>();
+  const rootOf = (start: number): number => {
+    let root = start;
+    while (parents.has(root)) root = parents.get(root)!;
+    if (root !== start) parents.set(start, root);
+    return root;
+  };
+  for (const { members } of pools) {
+    const first = rootOf(members[0]!);
+    for (const b of members) if (rootOf(b) !== first) parents.set(rootOf(b), first);
+  }
+  const groups = new Map<number, Pool[]>();
+  for (const pool of pools) {
+    const root = rootOf(pool.members[0]!);
+    const own = groups.get(root) ?? [];
+    own.push(pool);
+    groups.delete(root);
+    groups.set(root, own);
+  }
+  return Array.from(groups.values(), (own) => ({
+    members: [...new Set(own.flatMap(({ members }) => members))].sort((a, b) => a - b),
+    pools: own,
+  }));
+}
+
+/** Returns a function for the load that only some brokers may lead, divided by their total weight. */
+export function meansWithin(
   pools: readonly PoolLoad[],
   weight: Int32Array,
-): number {
-  const set = new Set(brokers);
-  const within = pools.filter(({ members }) => members.every((b) => set.has(b)));
-  return within.reduce((sum, { load }) => sum + load, 0) / brokers.reduce((sum, b) => sum + weight[b]!, 0);
+): (brokers: readonly number[]) => number {
+  const byFirstMember = new Map<number, number[]>();
+  pools.forEach(({ members }, at) => entryOf(byFirstMember, members[0]!, () => []).push(at));
+  return (brokers) => {
+    const set = new Set(brokers);
+    const load = brokers
+      .flatMap((b) => byFirstMember.get(b) ?? [])
+      .filter((at) => pools[at]!.members.every((b) => set.has(b)))
+      .sort((a, b) => a - b)
+      .reduce((sum, at) => sum + pools[at]!.load, 0);
+    return load / brokers.reduce((sum, b) => sum + weight[b]!, 0);
+  };
 }
 
 /**
@@ -44,13 +72,15 @@ export function fairShares(
   without: ReadonlySet<number>,
 ): Float64Array {
   const shares = new Float64Array(weight.length);
-  let open = excluding(pools, without);
-  while (open.length > 0) {
-    const { brokers, mean } = [...connectPools(open), ...open.map(({ members }) => members)]
-      .map((set) => ({ brokers: set, mean: meanWithin(set, open, weight) }))
+  // What one group of brokers gets has no bearing on another group.
+  const open = connectPools(excluding(pools, without));
+  for (let group = open.pop(); group !== undefined; group = open.pop()) {
+    const meanWithin = meansWithin(group.pools, weight);
+    const { brokers, mean } = [group, ...group.pools]
+      .map(({ members }) => ({ brokers: members, mean: meanWithin(members) }))
       .reduce((highest, other) => (other.mean > highest.mean ? other : highest));
     for (const b of brokers) shares[b] = mean * weight[b]!;
-    open = excluding(open, new Set(brokers));
+    open.push(...connectPools(excluding(group.pools, new Set(brokers))));
   }
   return shares;
 }

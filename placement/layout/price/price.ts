@@ -14,7 +14,8 @@ import { RANK } from '../input/brokers.ts';
 import type { LayoutInput } from '../input/input.ts';
 import { Sets, type Places } from '../input/sets.ts';
 import type { FinalPlaces } from '../report/figures.ts';
-import { Balance, spreadOf } from '../report/levels.ts';
+import { Pools } from '../report/pools.ts';
+import { Peers, spreadOf } from '../report/spreads.ts';
 import { countNewCopies } from '../rules/objective.ts';
 import type { Targets } from '../rules/targets.ts';
 import { Spread } from '../rules/zones.ts';
@@ -99,14 +100,15 @@ function measureEvenness(
   { leader, copies }: Places,
   breaksZones: boolean,
 ): Evenness {
-  const { brokers, shards, snapshot, pools } = cluster;
+  const { brokers, shards, snapshot } = cluster;
   const leaders = Sets.ofOne(leader);
-  const totals = [leaders.tally(brokers.counts()), copies.tally(brokers.counts())] as const;
-  const balance = new Balance(snapshot.brokers, snapshot.policy);
-  // `Balance` needs one resource of each pool, to learn which brokers' totals can be compared.
-  for (const r of new Map(pools.map((pool, r) => [pool, r])).values())
-    balance.add(shards.resources[r]!, ...totals);
-  const { leaderSpreadTotal, copySpreadTotal } = balance.spreads(...totals);
+  // The layout's own pools would compare a late broker with no other.
+  const compared = new Pools(snapshot.brokers, snapshot.policy);
+  const [leading, open] = [new Peers(brokers, 'leading'), new Peers(brokers, 'open')];
+  for (const pool of new Set(shards.resources.map((resource) => compared.of(resource)))) {
+    leading.add(pool);
+    open.add(pool);
+  }
   const spread = new Spread(cluster);
   let shardsBreakingZones = 0;
   const examined = breaksZones ? shards.count : 0;
@@ -114,9 +116,9 @@ function measureEvenness(
     if (spread.read(copies, s).violations(targets.zones[shards.resourceOf[s]!]!) > 0) shardsBreakingZones++;
   return {
     maxLeaderSpreadPerResource: widestSpread(cluster, leaders, 'leading'),
-    leaderSpreadTotal,
+    leaderSpreadTotal: leading.spread(leaders.tally(brokers.counts())),
     maxCopySpreadPerResource: widestSpread(cluster, copies, 'open'),
-    copySpreadTotal,
+    copySpreadTotal: open.spread(copies.tally(brokers.counts())),
     shardsBreakingZones,
     fullestBytes: shards.hasSizes ? storedBytes(Math.max(...bytesOn(cluster, copies, shards.knownSizes))) : 0,
   };

@@ -1,15 +1,14 @@
 // The rows of `Levels.leaders` are sparse. Zeros are added only at the edge, for the answers that promise them.
-import type { Levels } from '../../model/index.ts';
+import { compareStrings, type Levels } from '../../model/index.ts';
 import type { ShareTable } from './share-table.ts';
 
 type LeaderRow = Levels['leaders'][string];
 
 /** Returns the leaderships of a resource by broker, without the brokers that lead none. */
 export function leaderRow(table: ShareTable, resource: string): LeaderRow {
-  const [led] = table.counts(resource);
   const entries: [string, number][] = [];
-  for (let b = 0; b < led.length; b++) if (led[b] !== 0) entries.push([table.brokers[b]!.id, led[b]!]);
-  return Object.fromEntries(entries);
+  for (const [id, { leaders }] of table.tally.of(resource).held) if (leaders > 0) entries.push([id, leaders]);
+  return Object.fromEntries(entries.sort(([a], [b]) => compareStrings(a, b)));
 }
 
 /** Returns the row with a count for every broker that the levels have a total for. */

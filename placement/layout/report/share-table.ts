@@ -1,16 +1,11 @@
-import {
-  resourceKey,
-  SharedShards,
-  ZoneLosses,
-  type Assignment,
-  type Broker,
-  type Levels,
-  type PlacementSnapshot,
-} from '../../model/index.ts';
-import { BrokerTable, RANK } from '../input/brokers.ts';
+import type { Broker, Levels, PlacementSnapshot } from '../../model/index.ts';
+import { RANK, type BrokerTable } from '../input/brokers.ts';
 import { NO_CAP, type Shares } from '../input/shares.ts';
 import { sharesFor, type Counted, type RoleShares } from '../rules/targets.ts';
-import { estimateZoneTrade } from './zone-trade.ts';
+import { finish, mapInSteps, type Steps } from '../steps.ts';
+import { Pools } from './pools.ts';
+import { rowsByKey, ShardTally, type Held, type RowsByKey } from './tally.ts';
+import { zoneTradeIn } from './zone-trade.ts';
 
 export const SHARE_ROLES = ['leaders', 'copies'] as const;
 export type ShareRole = (typeof SHARE_ROLES)[number];
@@ -28,110 +23,97 @@ export interface ShareRow {
   readonly distance: number;
 }
 
-type Rows = Pick<PlacementSnapshot, 'brokers' | 'resources' | 'policy' | 'clusterVersion'>;
+type Rows = RowsByKey & Pick<PlacementSnapshot, 'clusterVersion'>;
 export type ZoneFigures = Pick<Levels, 'zoneLosses' | 'zoneTrade'>;
 
-/** Counts leaderships and copies by resource and broker, and sets them against the shares that a layout aims at. */
+/** Some shares, which are by the brokers of `pool`. `brokers` is the table of all brokers. */
+interface Aim {
+  readonly shares: Shares;
+  readonly pool: BrokerTable;
+  readonly brokers: BrokerTable;
+}
+
+type Aims = Record<ShareRole, ReadonlyMap<string | null, Aim>>;
+
+/**
+ * Sets the counts of leaderships and copies against the shares that a layout aims at. The tally must not change
+ * while the table is in use.
+ */
 export class ShareTable {
   readonly rows: Rows;
-  readonly #brokers: BrokerTable;
-  readonly #numbers: ReadonlyMap<string, number>;
-  /**
-   * The counts as a flat table: a row for each resource and a last row with the totals, each with a column
-   * for every broker.
-   */
-  readonly #counts: Record<ShareRole, Int32Array>;
-  #shares: Record<ShareRole, RoleShares> | undefined;
-  readonly #pairs: SharedShards<string>;
-  #minZones = Infinity;
-  readonly #losses = new ZoneLosses();
-  /** The pool of each resource, computed on demand. */
-  readonly #pools: (BrokerTable | undefined)[] = [];
-  #onFewerZones = 0;
-  #isMoving = false;
+  readonly pools: Pools;
+  readonly tally: ShardTally;
+  #aims: Aims | undefined;
   #zoneFigures: ZoneFigures | undefined;
-  #bytes: Float64Array | null = null;
 
-  constructor(rows: Rows) {
+  constructor(rows: Rows, pools: Pools, tally: ShardTally) {
     this.rows = rows;
-    this.#brokers = new BrokerTable(rows.brokers);
-    this.#numbers = new Map(rows.resources.map((resource, r) => [resourceKey(resource), r]));
-    this.#pairs = new SharedShards(this.brokers.map(({ id }) => id));
-    const size = (rows.resources.length + 1) * rows.brokers.length;
-    this.#counts = { leaders: new Int32Array(size), copies: new Int32Array(size) };
+    this.pools = pools;
+    this.tally = tally;
+  }
+
+  /** Counts all shards of a cluster. */
+  static of(
+    cluster: Pick<PlacementSnapshot, 'brokers' | 'resources' | 'assignments' | 'policy' | 'clusterVersion'>,
+  ): ShareTable {
+    const rows = { ...cluster, ...rowsByKey(cluster) };
+    const tally = new ShardTally();
+    for (const row of cluster.assignments) tally.count(row, 1, rows);
+    return new ShareTable(rows, new Pools(cluster.brokers, cluster.policy), tally);
   }
 
   /** The brokers, sorted by id. */
   get brokers(): readonly Broker[] {
-    return this.#brokers.rows;
+    return this.pools.brokers.rows;
   }
 
   /** The keys of the resources. */
   get resources(): string[] {
-    return [...this.#numbers.keys()];
+    return [...this.rows.resources.keys()];
   }
 
-  /** What the loss of a zone, or of two brokers, would cost. `minZonesPerShard` is 0 if there is no shard. */
-  get exposure(): Pick<Levels, 'minZonesPerShard' | 'worstPair'> & ZoneFigures {
-    const worstPair = this.#pairs.worst();
+  /** Returns what each broker has of all resources. */
+  totals(role: ShareRole): Int32Array {
+    return Int32Array.from(this.brokers, ({ id }) => this.tally.totals.get(id)?.[role] ?? 0);
+  }
+
+  /** Returns what the loss of a zone, or of two brokers, would cost. `minZonesPerShard` is 0 if there is no shard. */
+  *exposure(): Steps<Pick<Levels, 'minZonesPerShard' | 'worstPair'> & ZoneFigures> {
+    const { pairs, spans, totals } = this.tally;
+    const worstPair = pairs.worst((id) => totals.get(id)!.copies);
+    yield;
     return {
-      minZonesPerShard: this.#minZones === Infinity ? 0 : this.#minZones,
+      minZonesPerShard: spans.size === 0 ? 0 : Math.min(...spans.keys()),
       ...(worstPair && { worstPair }),
-      ...this.zoneFigures,
+      ...(yield* this.zoneFigures()),
     };
   }
 
-  /** What the loss of each zone would cost, and what the zone policy does. */
-  get zoneFigures(): ZoneFigures {
-    return (this.#zoneFigures ??= this.#computeZoneFigures());
-  }
-
-  /** The known sizes of the copies on each broker, or `null` if no shard has a size. */
-  get bytes(): Float64Array | null {
-    return this.#bytes;
-  }
-
-  /**
-   * Counts one shard. Add all shards before reading any figure. Unknown brokers and resources are not
-   * counted.
-   */
-  add(row: Assignment): void {
-    const { shard, leader, replicas, sizeBytes } = row;
-    const r = this.#numbers.get(shard.slice(0, shard.lastIndexOf('/')));
-    const width = this.brokers.length;
-    const totals = this.#numbers.size * width;
-    const { leaders, copies } = this.#counts;
-    const zones: number[] = [];
-    const holders: number[] = [];
-    for (const id of replicas) {
-      const b = this.#brokers.find(id);
-      if (b === undefined) continue;
-      holders.push(b);
-      const zone = this.#brokers.zone[b]!;
-      if (!zones.includes(zone)) zones.push(zone);
-      copies[totals + b]!++;
-      if (sizeBytes !== undefined) (this.#bytes ??= new Float64Array(width))[b]! += sizeBytes;
-      if (r !== undefined) copies[r * width + b]!++;
-      if (id !== leader) continue;
-      leaders[totals + b]!++;
-      if (r !== undefined) leaders[r * width + b]!++;
+  /** Returns what the loss of each zone would cost, and what the zone policy does. */
+  *zoneFigures(): Steps<ZoneFigures> {
+    if (this.#zoneFigures !== undefined) return this.#zoneFigures;
+    const { rows, pools, tally } = this;
+    let onFewerZones = 0;
+    for (const [key, bySpan] of tally.onFewerZones) {
+      const { zones } = pools.of(rows.resources.get(key)!);
+      for (const [span, shards] of bySpan) if (span < zones.length) onFewerZones += shards;
+      yield;
     }
-    this.#pairs.add(holders);
-    this.#minZones = Math.min(this.#minZones, zones.length);
-    if (r !== undefined) this.#countZones(r, row, zones.length);
-  }
-
-  /**
-   * Returns the leaderships and the copies on each broker: of the resource with this key, or in total for
-   * `null`.
-   */
-  counts(resource: string | null): [leaders: Int32Array, copies: Int32Array] {
-    const r = this.#numberOf(resource);
-    return [this.#countsOf('leaders', r), this.#countsOf('copies', r)];
-  }
-
-  hasCopies(id: string): boolean {
-    return this.counts(null)[1][this.#brokers.indexOf(id)]! > 0;
+    const zoneLosses = tally.losses.list();
+    const zoneTrade = yield* zoneTradeIn(
+      pools,
+      { ...rows, resources: [...rows.resources.values()], policy: pools.policy },
+      {
+        copiesOn: (id) => tally.totals.get(id)?.copies ?? 0,
+        onFewerZones,
+        losses: zoneLosses,
+        isMoving: tally.moving > 0,
+      },
+    );
+    return (this.#zoneFigures = {
+      ...(zoneLosses.length > 0 && { zoneLosses }),
+      ...(zoneTrade && { zoneTrade }),
+    });
   }
 
   /**
@@ -140,108 +122,91 @@ export class ShareTable {
    * @param resource - the key of a resource, or `null` for the totals
    */
   row(role: ShareRole, resource: string | null): ShareRow {
-    const r = this.#numberOf(resource);
-    const { floor, ceiling } = this.#sharesOf(role, r);
+    const held = this.#heldOf(resource);
+    const aim = finish(this.#findAims())[role].get(resource);
+    if (aim === undefined) throw new Error(`no resource has the key ${resource}`);
+    const spreadOut = (values: Int32Array): number[] => {
+      const all = this.brokers.map(() => 0);
+      for (const b of aim.pool.rows.keys()) all[aim.pool.inWhole[b]!] = values[b]!;
+      return all;
+    };
     return {
-      counts: [...this.#countsOf(role, r)],
-      floors: this.brokers.map((_, b) => floor[b]!),
-      ceilings: this.brokers.map((_, b) => (ceiling[b] === NO_CAP ? null : ceiling[b]!)),
-      distance: this.distance(role, resource),
+      counts: this.brokers.map(({ id }) => held.get(id)?.[role] ?? 0),
+      floors: spreadOut(aim.shares.floor),
+      ceilings: spreadOut(aim.shares.ceiling).map((most) => (most === NO_CAP ? null : most)),
+      distance: distanceOf(held, role, aim),
     };
   }
 
-  /** Returns `ShareRow.distance` without building the whole row. */
-  distance(role: ShareRole, resource: string | null): number {
-    const r = this.#numberOf(resource);
-    const { floor, ceiling } = this.#sharesOf(role, r);
-    const { serving } = this.#brokers;
-    let above = 0;
-    let below = 0;
-    this.#countsOf(role, r).forEach((count, b) => {
-      above += serving[b]! * Math.max(0, count - ceiling[b]!);
-      below += serving[b]! * Math.max(0, floor[b]! - count);
-    });
-    return Math.max(above, below);
+  /** Returns the `ShareRow.distance` of each resource. */
+  *distances(role: ShareRole): Steps<{ readonly resource: string; readonly distance: number }[]> {
+    const aims = (yield* this.#findAims())[role];
+    return yield* mapInSteps(this.rows.resources.keys(), (resource) => ({
+      resource,
+      distance: distanceOf(this.#heldOf(resource), role, aims.get(resource)!),
+    }));
   }
 
-  /**
-   * Adds one shard to the figures about zones.
-   *
-   * @param span - the number of zones that have a copy of the shard
-   */
-  #countZones(r: number, { replicas, inSync, aim, move }: Assignment, span: number): void {
-    const { durable, minInSync, replicationFactor } = this.rows.resources[r]!;
-    this.#isMoving ||= aim !== undefined || move !== null;
-    if (span < Math.min(replicas.length, replicationFactor) && span < this.#poolOf(r).zones.length)
-      this.#onFewerZones++;
-    if (durable) this.#losses.add(this.#servingZones(inSync), minInSync);
-  }
-
-  /**
-   * Returns the zones of the brokers that serve. The check is needed because a shard without a leader may
-   * list a copy as in sync although its broker is down.
-   */
-  #servingZones(ids: readonly string[]): (string | null)[] {
-    const zones = [];
-    for (const id of ids) {
-      const b = this.#brokers.find(id);
-      if (b !== undefined && this.#brokers.serving[b] === 1) zones.push(this.brokers[b]!.zone);
+  /** Returns the counts of a resource that its shares follow from. */
+  counted(held: ReadonlyMap<string, Held>, pool: BrokerTable): Counted {
+    const { brokers } = this.pools;
+    const counted = { shards: 0, leaders: 0, copies: 0 };
+    for (const [id, { leaders, copies }] of held) {
+      // Shards whose leader is gone count towards no share until they have a new leader.
+      counted.shards += leaders * brokers.serving[brokers.indexOf(id)]!;
+      const b = pool.find(id) ?? pool.nowhere;
+      if (pool.live[b] === 0 || pool.takes[b] === 1) continue;
+      if (pool.rank[b] === RANK.cordoned) counted.leaders += leaders;
+      counted.copies += copies;
     }
-    return zones;
+    return counted;
   }
 
-  #poolOf(r: number): BrokerTable {
-    return (this.#pools[r] ??= this.#brokers.poolOf(this.rows.resources[r]!, this.rows.policy));
+  #heldOf(resource: string | null): ReadonlyMap<string, Held> {
+    return resource === null ? this.tally.totals : this.tally.of(resource).held;
   }
 
-  #computeZoneFigures(): ZoneFigures {
-    const zoneLosses = this.#losses.list();
-    const [, copies] = this.counts(null);
-    const zoneTrade = estimateZoneTrade(this.rows, {
-      copiesOn: (id) => copies[this.#brokers.indexOf(id)]!,
-      onFewerZones: this.#onFewerZones,
-      losses: zoneLosses,
-      isMoving: this.#isMoving,
-    });
-    return { ...(zoneLosses.length > 0 && { zoneLosses }), ...(zoneTrade && { zoneTrade }) };
-  }
-
-  #numberOf(resource: string | null): number {
-    const r = resource === null ? this.#numbers.size : this.#numbers.get(resource);
-    if (r === undefined) throw new Error(`no resource has the key ${resource}`);
-    return r;
-  }
-
-  #countsOf(role: ShareRole, r: number): Int32Array {
-    const width = this.brokers.length;
-    return this.#counts[role].subarray(r * width, (r + 1) * width);
-  }
-
-  #sharesOf(role: ShareRole, r: number): Shares {
-    const { shares, totals } = (this.#shares ??= this.#computeShares())[role];
-    return shares[r] ?? totals;
-  }
-
-  #computeShares(): Record<ShareRole, RoleShares> {
-    const { resources, policy } = this.rows;
-    const brokers = this.#brokers;
-    const pools = resources.map((_, r) => this.#poolOf(r));
-    const counted = pools.map(({ closed, rank, serving }, r): Counted => {
-      const led = this.#countsOf('leaders', r);
-      const copies = this.#countsOf('copies', r);
-      return {
-        // Shards whose leader is gone count towards no share until they have a new leader.
-        shards: led.reduce((sum, n, b) => sum + n * serving[b]!, 0),
-        leaders: closed.reduce((sum, b) => sum + (rank[b] === RANK.cordoned ? led[b]! : 0), 0),
-        copies: closed.reduce((sum, b) => sum + copies[b]!, 0),
-      };
-    });
+  *#findAims(): Steps<Aims> {
+    if (this.#aims !== undefined) return this.#aims;
+    const { brokers, policy } = this.pools;
+    const keys = this.resources;
+    const resources = [...this.rows.resources.values()];
+    const pools = yield* mapInSteps(resources, (resource) => this.pools.of(resource));
+    const counted = yield* mapInSteps(keys, (key, r) => this.counted(this.#heldOf(key), pools[r]!));
     const factor = (r: number): number =>
       Math.min(resources[r]!.replicationFactor, pools[r]!.liveList.length);
-    return sharesFor(
+    const { leaders, copies } = yield* sharesFor(
       { brokers, pools, pins: [], factor, shards: { resources }, snapshot: { policy } },
       counted,
       brokers.cap,
     );
+    function* byKey({ shares, totals }: RoleShares): Steps<Aims[ShareRole]> {
+      const aims = new Map<string | null, Aim>([[null, { shares: totals, pool: brokers, brokers }]]);
+      yield* mapInSteps(keys, (key, r) => aims.set(key, { shares: shares[r]!, pool: pools[r]!, brokers }));
+      return aims;
+    }
+    return (this.#aims = { leaders: yield* byKey(leaders), copies: yield* byKey(copies) });
   }
+}
+
+const floorSums = new WeakMap<Shares, number>();
+
+/** Returns `ShareRow.distance`. It visits only the brokers that have a copy. */
+export function distanceOf(
+  held: ReadonlyMap<string, Held>,
+  role: ShareRole,
+  { shares, pool, brokers }: Aim,
+): number {
+  const { floor, ceiling } = shares;
+  let below = floorSums.get(shares);
+  if (below === undefined)
+    floorSums.set(shares, (below = pool.liveList.reduce((sum, b) => sum + floor[b]!, 0)));
+  let above = 0;
+  for (const [id, { [role]: count }] of held) {
+    if (brokers.serving[brokers.indexOf(id)] === 0) continue;
+    const b = pool.find(id);
+    above += b === undefined ? count : Math.max(0, count - ceiling[b]!);
+    below -= b === undefined ? 0 : Math.min(count, floor[b]!);
+  }
+  return Math.max(above, below);
 }

@@ -2,6 +2,7 @@
 // Example: 120 shards in zones of 2, 2 and 1 brokers. The policy `zone` keeps the lone broker at 120 copies,
 // above its share of 72. The policy `broker` would give each broker 72, and put 48 shards on only two zones.
 import {
+  addTo,
   balancesTotals,
   compareStrings,
   raisedLosses,
@@ -13,16 +14,18 @@ import {
   type ZonePolicy,
   type ZoneTrade,
 } from '../../model/index.ts';
-import { BrokerTable } from '../input/brokers.ts';
+import type { BrokerTable } from '../input/brokers.ts';
 import { memoized } from '../rules/targets.ts';
 import { copyParts, zoneRule, type ZoneRule } from '../rules/zones.ts';
+import { finish, type Steps } from '../steps.ts';
+import { Pools } from './pools.ts';
 
 /** A tolerance for comparing sums of shares, larger than their rounding error. */
 const SLACK = 1e-4;
 
 const ceiling = (exact: number): number => Math.max(0, Math.ceil(exact - SLACK));
 
-type Rows = Pick<PlacementSnapshot, 'brokers' | 'resources' | 'policy' | 'clusterVersion'>;
+type Rows = Pick<PlacementSnapshot, 'resources' | 'policy' | 'clusterVersion'>;
 
 type Stopped = Pick<ZoneLoss, 'zone' | 'withoutAppends'>;
 
@@ -47,7 +50,7 @@ interface Kind {
 /** The placement that a set of zone rules leads to, estimated from the shares before rounding. */
 interface Outcome {
   /** The copies on each broker. */
-  readonly copies: Float64Array;
+  readonly copies: Map<number, number>;
   readonly onFewerZones: number;
   readonly crowded: number;
   readonly losses: readonly Stopped[];
@@ -59,12 +62,26 @@ interface Outcome {
  *
  * @param evenZones - as for `zoneRule`
  */
-export function estimateZoneTrade(rows: Rows, today: Today, evenZones = false): ZoneTrade | null {
-  const brokers = new BrokerTable(rows.brokers);
+export function estimateZoneTrade(
+  rows: Rows & Pick<PlacementSnapshot, 'brokers'>,
+  today: Today,
+  evenZones = false,
+): ZoneTrade | null {
+  return finish(zoneTradeIn(new Pools(rows.brokers, rows.policy), rows, today, evenZones));
+}
+
+/** Does the work of `estimateZoneTrade` in steps. */
+export function* zoneTradeIn(
+  pools: Pools,
+  rows: Rows,
+  today: Today,
+  evenZones = false,
+): Steps<ZoneTrade | null> {
+  const { brokers } = pools;
   if (brokers.zones.length < 2 || brokers.zones.every((zone) => zone.length === 1)) return null;
   if (brokers.open.length < brokers.liveList.length) return null;
-  const comparison = comparePolicies(brokers, rows, today, evenZones);
-  const advice = chooseAdvice(comparison, rows, today, evenZones);
+  const comparison = yield* comparePolicies(pools, rows, today, evenZones);
+  const advice = yield* chooseAdvice(comparison, rows, today, evenZones);
   if (advice === null) return null;
   const { zonePolicy, other } = advice;
   const crowded = ceiling(comparison.own.crowded);
@@ -83,7 +100,7 @@ interface Comparison {
   /** The outcome of the policies in force. */
   readonly own: Outcome;
   /** Returns the outcome if every resource had this policy. */
-  readonly under: (policy: ZonePolicy) => Outcome;
+  readonly under: (policy: ZonePolicy) => Steps<Outcome>;
   /** The brokers that the zones keep above their share of copies, the furthest above first. */
   readonly above: readonly { readonly b: number; readonly copies: number; readonly share: number }[];
   /** A policy in force that gives up zones for balance, if there is one. */
@@ -96,34 +113,37 @@ interface Comparison {
   readonly ignoresTotals: boolean;
 }
 
-function comparePolicies(brokers: BrokerTable, rows: Rows, today: Today, evenZones: boolean): Comparison {
-  const kinds = groupIntoKinds(brokers, rows, evenZones);
-  const own = estimateOutcome(brokers, kinds);
-  const under = (policy: ZonePolicy): Outcome =>
-    estimateOutcome(brokers, kinds, ({ pool, rule }) => zoneRule(pool, policy, rule.factor, evenZones));
-  const findPolicyThat = (test: (outcome: Outcome) => boolean): ZonePolicy | undefined =>
-    kinds.find((kind) => test(estimateOutcome(brokers, [kind])))?.rule.policy;
-  const trading = findPolicyThat(({ onFewerZones }) => onFewerZones > SLACK);
+function* comparePolicies(pools: Pools, rows: Rows, today: Today, evenZones: boolean): Steps<Comparison> {
+  const { brokers } = pools;
+  const kinds = yield* groupIntoKinds(pools, rows, evenZones);
+  const own = yield* estimateOutcome(kinds);
+  const under = (policy: ZonePolicy): Steps<Outcome> =>
+    estimateOutcome(kinds, ({ pool, rule }) => zoneRule(pool, policy, rule.factor, evenZones));
+  function* findPolicyThat(figure: 'onFewerZones' | 'crowded'): Steps<ZonePolicy | undefined> {
+    for (const kind of kinds) if ((yield* estimateOutcome([kind]))[figure] > SLACK) return kind.rule.policy;
+    return undefined;
+  }
+  const trading = yield* findPolicyThat('onFewerZones');
   const ignoresTotals = !balancesTotals(rows) && trading === 'broker' && today.isMoving !== true;
 
   // A broker's share is what it would have if zones did not matter at all.
-  const withoutZones = estimateOutcome(brokers, kinds, ({ rule }) => ({
+  const withoutZones = yield* estimateOutcome(kinds, ({ rule }) => ({
     ...rule,
     policy: 'broker',
     most: rule.factor,
   }));
   // Without `balanceTotals`, a broker may keep as many copies as the policy `zone` would give it.
-  const explained = ignoresTotals ? under('zone') : own;
+  const explained = ignoresTotals ? yield* under('zone') : own;
   const above = brokers.open
-    .map((b) => ({ b, copies: today.copiesOn(brokers.id(b)), share: ceiling(withoutZones.copies[b]!) }))
-    .filter(({ b, copies, share }) => Math.min(copies, ceiling(explained.copies[b]!)) > share)
+    .map((b) => ({ b, copies: today.copiesOn(brokers.id(b)), share: copiesOn(withoutZones, b) }))
+    .filter(({ b, copies, share }) => Math.min(copies, copiesOn(explained, b)) > share)
     .sort((x, y) => y.copies - y.share - (x.copies - x.share));
   return {
     own,
     under,
     above,
     trading,
-    crowding: findPolicyThat(({ crowded }) => crowded > SLACK),
+    crowding: yield* findPolicyThat('crowded'),
     strict: kinds.find(({ rule }) => rule.policy !== 'broker' && rule.factor > 1)?.rule.policy,
     ignoresTotals,
   };
@@ -133,19 +153,19 @@ function comparePolicies(brokers: BrokerTable, rows: Rows, today: Today, evenZon
  * Returns the policy whose cost is worth a note, with the change that would help. The first case that applies
  * counts, and safety comes before balance. Returns `null` if no policy costs anything.
  */
-function chooseAdvice(
+function* chooseAdvice(
   { own, under, above, trading, crowding, strict, ignoresTotals }: Comparison,
   rows: Rows,
   today: Today,
   evenZones: boolean,
-): Pick<ZoneTrade, 'zonePolicy' | 'other'> | null {
+): Steps<Pick<ZoneTrade, 'zonePolicy' | 'other'> | null> {
   const totals = balancesTotals(rows) ? {} : ({ balanceTotals: true } as const);
 
   // 1. A safer policy would crowd the zones less. Even `majority` may allow more copies in a zone than an even
   // spread needs, such as three of seven copies in one of four zones, so it does not always help.
   if (crowding !== undefined) {
     const safest = evenZones ? 'zone' : 'majority';
-    const safer = under(safest);
+    const safer = yield* under(safest);
     if (safer.crowded < own.crowded - SLACK)
       return { zonePolicy: crowding, other: { ...changeTo(safest, rows), ...figuresBeside(today, safer) } };
   }
@@ -153,14 +173,14 @@ function chooseAdvice(
   // 2. The policy `broker` would do better with `balanceTotals`.
   const isBelowItsBest =
     today.onFewerZones > ceiling(own.onFewerZones) ||
-    above.some(({ b, copies }) => copies > ceiling(own.copies[b]!));
+    above.some(({ b, copies }) => copies > copiesOn(own, b));
   if (ignoresTotals && isBelowItsBest)
     return { zonePolicy: 'broker', other: { ...totals, ...figuresBeside(today, own) } };
 
   // 3. A strict policy keeps brokers above their share, and the policy `broker` would relieve them.
   if (strict !== undefined) {
-    const balanced = under('broker');
-    if (above.some(({ b }) => ceiling(own.copies[b]!) > ceiling(balanced.copies[b]!))) {
+    const balanced = yield* under('broker');
+    if (above.some(({ b }) => copiesOn(own, b) > copiesOn(balanced, b))) {
       const other = { ...changeTo('broker', rows), ...totals, ...figuresBeside(today, balanced) };
       return { zonePolicy: strict, other };
     }
@@ -168,7 +188,7 @@ function chooseAdvice(
 
   // 4. Shards have given up zones for balance, and the policy `zone` would bring the zones back.
   if (trading !== undefined && today.onFewerZones > 0) {
-    const other = { ...changeTo('zone', rows), ...figuresBeside(today, under('zone')) };
+    const other = { ...changeTo('zone', rows), ...figuresBeside(today, yield* under('zone')) };
     return { zonePolicy: trading, other };
   }
 
@@ -188,7 +208,7 @@ function changeTo(
 }
 
 /** Groups the resources into kinds, the kind with the most shards first. */
-function groupIntoKinds(brokers: BrokerTable, { resources, policy }: Rows, evenZones: boolean): Kind[] {
+function* groupIntoKinds(pools: Pools, { resources, policy }: Rows, evenZones: boolean): Steps<Kind[]> {
   const kindOf = memoized((pool: BrokerTable, zonePolicy: ZonePolicy, factor: number): Kind => ({
     pool,
     rule: zoneRule(pool, zonePolicy, Math.min(factor, pool.liveList.length), evenZones),
@@ -197,25 +217,26 @@ function groupIntoKinds(brokers: BrokerTable, { resources, policy }: Rows, evenZ
   }));
   const kinds = new Set<Kind>();
   for (const row of resources) {
-    const kind = kindOf(
-      brokers.poolOf(row, policy),
-      row.zonePolicy ?? policy.zonePolicy,
-      row.replicationFactor,
-    );
+    const kind = kindOf(pools.of(row), row.zonePolicy ?? policy.zonePolicy, row.replicationFactor);
     kind.shards += row.shards;
     const { minInSync = 1 } = row;
-    if (row.durable) kind.durable.set(minInSync, (kind.durable.get(minInSync) ?? 0) + row.shards);
+    if (row.durable) addTo(kind.durable, minInSync, row.shards);
     kinds.add(kind);
+    yield;
   }
   return [...kinds].sort((a, b) => b.shards - a.shards || compareStrings(a.rule.policy, b.rule.policy));
 }
 
-function estimateOutcome(
-  brokers: BrokerTable,
+/** Returns the copies that a broker has in an outcome, rounded up. */
+function copiesOn({ copies }: Outcome, b: number): number {
+  return ceiling(copies.get(b) ?? 0);
+}
+
+function* estimateOutcome(
   kinds: readonly Kind[],
   ruleOf = ({ rule }: Kind): ZoneRule => rule,
-): Outcome {
-  const copies = new Float64Array(brokers.nowhere);
+): Steps<Outcome> {
+  const copies = new Map<number, number>();
   /** For each zone, the number of shards whose appends would stop if the zone were lost. */
   const stopped = new Map<string, number>();
   let onFewerZones = 0;
@@ -223,7 +244,7 @@ function estimateOutcome(
   for (const kind of kinds) {
     const { pool, rule, shards } = kind;
     const parts = copyParts(pool, ruleOf(kind));
-    for (const b of pool.liveList) copies[b]! += parts[b]! * shards;
+    for (const b of pool.liveList) addTo(copies, pool.inWhole[b]!, parts[b]! * shards);
     const inZones = pool.zones.map((zone) => zone.reduce((sum, b) => sum + parts[b]!, 0));
     const span = inZones.reduce((sum, part) => sum + Math.min(1, part), 0);
     onFewerZones += shards * Math.min(1, Math.min(rule.factor, pool.zones.length) - span);
@@ -233,11 +254,12 @@ function estimateOutcome(
     for (const [minInSync, count] of kind.durable) {
       const spare = Math.max(0, rule.factor - minInSync);
       pool.zones.forEach(([b], at) => {
-        const { zone } = brokers.rows[b!]!;
+        const { zone } = pool.rows[b!]!;
         if (zone === null) return;
         stopped.set(zone, (stopped.get(zone) ?? 0) + count * partWithMore(inZones[at]!, spare));
       });
     }
+    yield;
   }
   const losses = Array.from(stopped, ([zone, exact]) => ({ zone, withoutAppends: ceiling(exact) }));
   return { copies, onFewerZones, crowded, losses };
@@ -261,7 +283,7 @@ function figuresBeside(today: Today, outcome: Outcome): Figures {
     worstLoss(outcome.losses) > worstLoss(today.losses) ? [] : raisedLosses(today.losses, outcome.losses);
   const withoutAppends = stoppedBy(outcome.losses, risk?.zone);
   return {
-    mostCopies: ceiling(Math.max(...outcome.copies)),
+    mostCopies: ceiling(Math.max(0, ...outcome.copies.values())),
     onFewerZones: ceiling(outcome.onFewerZones),
     ...(crowded > 0 && { crowded }),
     ...(risk && { zone: risk.zone }),

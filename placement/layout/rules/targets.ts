@@ -12,6 +12,7 @@ import {
   withRankPenalty,
   type Shares,
 } from '../input/shares.ts';
+import { finish, mapInSteps, type Steps } from '../steps.ts';
 import { classifyShards, type Classes } from './classes.ts';
 import { copyParts, zoneLimits, zoneRule, type ZoneLimits, type ZoneRule } from './zones.ts';
 import { wastesZones } from './regain.ts';
@@ -93,7 +94,7 @@ export function computeTargets(cluster: LayoutInput): Targets {
   });
   const all = copies.tally(brokers.counts());
   const cap = brokers.cap.map((most, b) => Math.max(0, most - idle[b]!));
-  const shares = sharesFor(cluster, counted, cap);
+  const shares = finish(sharesFor(cluster, counted, cap));
   const regainsZones = wastesZones(cluster, shares.zones, copies) && !cluster.awaited.includes(1);
   return inOneShape({
     ...shares,
@@ -134,32 +135,33 @@ export function regaining(cluster: LayoutInput, targets: Targets): Targets {
 
 /**
  * Computes the shares and the zone limits, which follow from counts alone. `cap` has the cap of each broker.
+ * The shares of a resource are by the brokers of its pool, which may be narrow.
  */
-export function sharesFor(
+export function* sharesFor(
   cluster: Sharing,
   counted: readonly Counted[],
   cap: Int32Array,
-): Pick<Targets, 'leaders' | 'copies' | 'zones'> {
+): Steps<Pick<Targets, 'leaders' | 'copies' | 'zones'>> {
   const { brokers, shards, snapshot, pools } = cluster;
   const kindOf = memoized((pool: BrokerTable, policy: ZoneRule['policy'], factor: number): Kind => {
     const rule = zoneRule(pool, policy, factor, cluster.evenZones);
     return { pool, rule, shards: 0, parts: copyParts(pool, rule) };
   });
-  const kinds = shards.resources.map((row, r) =>
+  const kinds = yield* mapInSteps(shards.resources, (row, r) =>
     kindOf(pools[r]!, row.zonePolicy ?? snapshot.policy.zonePolicy, cluster.factor(r)),
   );
   kinds.forEach((kind, r) => (kind.shards += counted[r]!.shards));
-  const totals = fitCaps(brokers, [...new Set(kinds)], cap);
-  const leaders = leaderTarget(cluster, counted);
-  const copied = copyTarget(cluster, counted, kinds, totals);
+  const totals = yield* fitCaps(brokers, [...new Set(kinds)], cap);
+  const leaders = yield* leaderTarget(cluster, counted);
+  const copied = yield* copyTarget(cluster, counted, kinds, totals);
   // `nowhere` has no ceiling, because a vacant position is charged to its shard, and must not also count as
   // an imbalance.
   for (const target of [leaders, copied])
-    for (const { ceiling } of new Set(target.shares).add(target.totals)) ceiling[brokers.nowhere] = NO_CAP;
+    for (const { ceiling } of new Set(target.shares).add(target.totals)) ceiling[ceiling.length - 1] = NO_CAP;
   const limitsOf = memoized(({ pool, rule, parts }: Kind) =>
     zoneLimits(pool, rule, parts, balancesTotals(snapshot)),
   );
-  return { leaders, copies: copied, zones: Array.from(kinds, (kind) => limitsOf(kind)) };
+  return { leaders, copies: copied, zones: yield* mapInSteps(kinds, (kind) => limitsOf(kind)) };
 }
 
 /** Returns each broker's share of a resource's `count` leaderships, of which cordoned brokers keep `held`. */
@@ -185,32 +187,35 @@ function usualLeaders(pool: BrokerTable, count: number): Shares {
   return pool.sharesAmong(leading, count);
 }
 
-function leaderTarget({ brokers, pools, pins }: Sharing, counted: readonly Counted[]): RoleShares {
+function* leaderTarget({ brokers, pools, pins }: Sharing, counted: readonly Counted[]): Steps<RoleShares> {
   const sharesOf = memoized((pool: BrokerTable, count: number, held: number): Shares => {
     const shares = leaderShares(pool, count, held);
     // Pins may put floors and ceilings out of reach. A `rankPenalty` turns on squared distances, which then
     // still find the most balanced leaders.
-    return pins.length > 0 ? withRankPenalty(shares, shares.rankPenalty ?? brokers.counts()) : shares;
+    return pins.length > 0 ? withRankPenalty(shares, shares.rankPenalty ?? pool.counts()) : shares;
   });
   const byPool = new Map<BrokerTable, [all: number, open: number]>();
   counted.forEach(({ shards, leaders }, r) => {
     const [all, open] = byPool.get(pools[r]!) ?? [0, 0];
     byPool.set(pools[r]!, [all + shards, open + shards - leaders]);
   });
-  const usual = [...byPool].map(([pool, [all]]) => usualLeaders(pool, all));
-  const rest = [...byPool].map(([pool, [, open]]) => pool.sharesAmong(pool.leading, open));
+  const usual = yield* sumOf(brokers, byPool, ([pool, [all]]) => [pool, usualLeaders(pool, all).exact]);
+  const rest = yield* sumOf(brokers, byPool, ([pool, [, open]]) => [
+    pool,
+    pool.sharesAmong(pool.leading, open).exact,
+  ]);
   return {
-    shares: Array.from(counted, ({ shards, leaders }, r) => sharesOf(pools[r]!, shards, leaders)),
-    totals: beside(cordoned(brokers), rounded(sumOf(brokers, usual)), rounded(sumOf(brokers, rest))),
+    shares: yield* mapInSteps(counted, ({ shards, leaders }, r) => sharesOf(pools[r]!, shards, leaders)),
+    totals: beside(cordoned(brokers), rounded(usual), rounded(rest)),
   };
 }
 
-function copyTarget(
+function* copyTarget(
   { brokers, snapshot }: Sharing,
   counted: readonly Counted[],
   kinds: readonly Kind[],
   totals: Float64Array,
-): RoleShares {
+): Steps<RoleShares> {
   const tolerant = (parts: Float64Array): Shares => rounded(parts, snapshot.policy.copyTolerance);
   const sharesOf = memoized(({ pool, parts }: Kind, count: number, held: number) => {
     const usual = tolerant(parts.map((part) => part * count));
@@ -223,17 +228,27 @@ function copyTarget(
     const left = usual.exact.reduce((sum, n) => sum + n, -held);
     return beside(pool.closed, usual, tolerant(waterFill(left, vessels)));
   });
-  const shares = Array.from(counted, ({ shards, copies }, r) => sharesOf(kinds[r]!, shards, copies));
+  const shares = yield* mapInSteps(counted, ({ shards, copies }, r) => sharesOf(kinds[r]!, shards, copies));
   const { closed } = brokers;
   const usual = tolerant(totals);
-  return {
-    shares,
-    totals: closed.length === 0 ? usual : beside(closed, usual, tolerant(sumOf(brokers, shares))),
-  };
+  if (closed.length === 0) return { shares, totals: usual };
+  const rest = yield* sumOf(brokers, kinds.entries(), ([r, { pool }]) => [pool, shares[r]!.exact]);
+  return { shares, totals: beside(closed, usual, tolerant(rest)) };
 }
 
-function sumOf({ live }: BrokerTable, all: readonly Shares[]): Float64Array {
-  return Float64Array.from(live, (_, b) => all.reduce((sum, { exact }) => sum + exact[b]!, 0));
+/** Adds up, for each of all brokers, values that are by the brokers of a pool. Each may come with a factor. */
+function* sumOf<Item>(
+  brokers: BrokerTable,
+  items: Iterable<Item>,
+  termOf: (item: Item) => [pool: BrokerTable, values: Float64Array, times?: number],
+): Steps<Float64Array> {
+  const sums = new Float64Array(brokers.nowhere + 1);
+  for (const item of items) {
+    const [{ liveList, inWhole }, values, times = 1] = termOf(item);
+    for (const b of liveList) sums[inWhole[b]!]! += times * values[b]!;
+    yield;
+  }
+  return sums;
 }
 
 /**
@@ -242,18 +257,21 @@ function sumOf({ live }: BrokerTable, all: readonly Shares[]): Float64Array {
  *
  * @returns each broker's share of all copies
  */
-function fitCaps(brokers: BrokerTable, kinds: readonly Kind[], cap: Int32Array): Float64Array {
-  const capacities = kinds.map(({ parts }) => parts.map(() => 1));
+function* fitCaps(brokers: BrokerTable, kinds: readonly Kind[], cap: Int32Array): Steps<Float64Array> {
+  const capacities: (Float64Array | undefined)[] = [];
   for (;;) {
-    const totals = Float64Array.from(cap, (_, b) =>
-      kinds.reduce((sum, kind) => sum + kind.shards * kind.parts[b]!, 0),
-    );
-    const full = brokers.liveList.filter((b) => totals[b]! > cap[b]! + EPSILON);
-    if (full.length === 0) return totals;
-    kinds.forEach((kind, i) => {
-      for (const b of full) capacities[i]![b] = (kind.parts[b]! * cap[b]!) / totals[b]!;
-      kind.parts = copyParts(kind.pool, kind.rule, capacities[i]);
-    });
+    const totals = yield* sumOf(brokers, kinds, ({ pool, parts, shards }) => [pool, parts, shards]);
+    const isFull = (b: number): boolean => totals[b]! > cap[b]! + EPSILON;
+    if (!brokers.liveList.some(isFull)) return totals;
+    for (const [i, kind] of kinds.entries()) {
+      const capacity = (capacities[i] ??= kind.parts.map(() => 1));
+      for (const own of kind.pool.liveList) {
+        const b = kind.pool.inWhole[own]!;
+        if (isFull(b)) capacity[own] = (kind.parts[own]! * cap[b]!) / totals[b]!;
+      }
+      kind.parts = copyParts(kind.pool, kind.rule, capacity);
+      yield;
+    }
   }
 }
 

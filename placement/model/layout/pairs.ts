@@ -1,3 +1,5 @@
+import { addTo, entryOf } from '../fields/counts.ts';
+
 /** The two brokers that have the most shards in common. If both fail, these shards lose two copies at once. */
 export interface WorstPair<Id = string> {
   readonly brokers: readonly [Id, Id];
@@ -8,27 +10,16 @@ export interface WorstPair<Id = string> {
 }
 
 /** Counts the shards that each pair of brokers has in common. */
-export class SharedShards<Id> {
-  readonly #ids: readonly Id[];
-  readonly #copies: Int32Array;
-  /** `#shared[a][b]` counts the shards that brokers `a` and `b` share, for `b < a`. */
-  readonly #shared: (Int32Array | undefined)[];
+export class SharedShards<Id extends string | number> {
+  /** Under `a` and then `b` is the number of shards that those brokers share, for `b < a`. */
+  readonly #shared = new Map<Id, Map<Id, number>>();
 
-  constructor(ids: readonly Id[]) {
-    this.#ids = ids;
-    this.#copies = new Int32Array(ids.length);
-    this.#shared = ids.map(() => undefined);
-  }
-
-  /**
-   * Counts one shard.
-   *
-   * @param brokers The brokers that have a copy of the shard, as indices of `ids`.
-   */
-  add(brokers: readonly number[]): void {
+  /** Counts the shard that has its copies on these brokers, or takes it back. */
+  count(brokers: readonly Id[], by: 1 | -1): void {
     for (const a of brokers) {
-      this.#copies[a]!++;
-      for (const b of brokers) if (b < a) (this.#shared[a] ??= new Int32Array(a))[b]!++;
+      const row = entryOf(this.#shared, a, newRow<Id>);
+      for (const b of brokers) if (b < a) addTo(row, b, by);
+      if (by < 0 && row.size === 0) this.#shared.delete(a);
     }
   }
 
@@ -36,15 +27,17 @@ export class SharedShards<Id> {
    * Returns the pair that shares the most shards, and the first such pair among equals. Returns `null` if no
    * shard has two copies.
    */
-  worst(): WorstPair<Id> | null {
-    let first = 0;
-    let second = 0;
-    let most = 0;
-    this.#shared.forEach((row, a) =>
-      row?.forEach((shared, b) => shared > most && ([first, second, most] = [b, a, shared])),
-    );
-    if (most === 0) return null;
-    const of = Math.min(this.#copies[first]!, this.#copies[second]!);
-    return { brokers: [this.#ids[first]!, this.#ids[second]!], shared: most, of };
+  worst(copiesOn: (broker: Id) => number): WorstPair<Id> | null {
+    let worst: { a: Id; b: Id; shared: number } | undefined;
+    for (const [a, row] of this.#shared)
+      row.forEach((shared, b) => {
+        const isFirst = worst?.shared === shared && (a === worst.a ? b < worst.b : a < worst.a);
+        if (isFirst || shared > (worst?.shared ?? 0)) worst = { a, b, shared };
+      });
+    if (worst === undefined) return null;
+    const { a, b, shared } = worst;
+    return { brokers: [b, a], shared, of: Math.min(copiesOn(a), copiesOn(b)) };
   }
 }
+
+const newRow = <Id>(): Map<Id, number> => new Map();

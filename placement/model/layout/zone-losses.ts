@@ -115,12 +115,12 @@ export class ZoneLosses {
   readonly #losses = new Map<string, { -readonly [Key in keyof ZoneLoss]: ZoneLoss[Key] }>();
 
   /**
-   * Adds one shard.
+   * Adds one shard, or takes it back.
    *
    * @param zones The zone of each copy that is in sync; `null` for a broker without a zone.
    * @param minInSync The copies that an append needs.
    */
-  add(zones: readonly (string | null)[], minInSync = 1): void {
+  add(zones: readonly (string | null)[], minInSync = 1, by: 1 | -1 = 1): void {
     for (let i = 0; i < zones.length; i++) {
       const zone = zones[i]!;
       if (zone === null || zones.indexOf(zone) < i) continue;
@@ -131,15 +131,18 @@ export class ZoneLosses {
         loss = { zone, shards: 0, withOneCopy: 0, withoutAppends: 0, withoutCopy: 0 };
         this.#losses.set(zone, loss);
       }
-      loss.shards++;
-      if (left === 1) loss.withOneCopy++;
-      if (left < minInSync) loss.withoutAppends++;
-      if (left === 0) loss.withoutCopy++;
+      loss.shards += by;
+      if (left === 1) loss.withOneCopy += by;
+      if (left < minInSync) loss.withoutAppends += by;
+      if (left === 0) loss.withoutCopy += by;
+      if (loss.shards === 0) this.#losses.delete(zone);
     }
   }
 
   /** Returns the loss of each zone that has a copy, sorted by the zone's name. */
   list(): ZoneLoss[] {
-    return [...this.#losses.values()].sort((a, b) => compareStrings(a.zone, b.zone));
+    return Array.from(this.#losses.values(), (loss) => ({ ...loss })).sort((a, b) =>
+      compareStrings(a.zone, b.zone),
+    );
   }
 }

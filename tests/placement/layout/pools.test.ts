@@ -1,5 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { Balance, layout, measureLevels } from '../../../placement/layout/index.ts';
+import {
+  finish,
+  layout,
+  measureBalance,
+  measureLevels,
+  ShareTable,
+} from '../../../placement/layout/index.ts';
 import { explainInFile, plan } from '../../../placement/plan/index.ts';
 import { operatorMove } from '../../../placement/walk/index.ts';
 import {
@@ -189,9 +195,9 @@ describe('levels', () => {
     [[6, 6, 0], 0],
     [[4, 4, 4], 1],
   ])('count leaders %j, of which the first two are in the leader zone, as %i out of level', (led, out) => {
-    const { brokers, resources } = cluster([{ zone: 'a' }, { zone: 'a' }, { zone: 'b' }], {});
-    const balance = new Balance(brokers, policy({ leaderZones: ['a'] }));
-    balance.add(resources[0]!, Int32Array.from(led), Int32Array.from(led));
-    expect(balance.outOfLevel).toBe(out);
+    const leaders = led.flatMap((count, b) => Array(count).fill(`${b + 1}`));
+    const rows = cluster([{ zone: 'a' }, { zone: 'a' }, { zone: 'b' }], {}, leaders);
+    const table = ShareTable.of({ ...rows, policy: policy({ leaderZones: ['a'] }) });
+    expect(finish(measureBalance(table)).outOfLevel).toBe(out);
   });
 });

@@ -7,7 +7,7 @@ import { MAX_LARGE_CALLS } from '../../../src/wire/rpc/limits/answer-memory.ts';
 import { Permit } from '../../../src/wire/rpc/limits/permit.ts';
 import { Caller } from '../../../src/wire/rpc/call.ts';
 import { countSpreads } from '../../../src/views/levels.ts';
-import { perRevisionInSlices } from '../../../src/views/per-revision.ts';
+import { perRevision } from '../../../src/views/per-revision.ts';
 import { HarnessNode } from '../../support/fakes/admin-node.ts';
 import { openGuard } from '../../support/fakes/open-guard.ts';
 import { Harness, importOf } from '../apply/harness.ts';
@@ -78,7 +78,7 @@ describe('work in slices', () => {
     h.register('b1');
     const turns = new Turns();
     let takings = 0;
-    const count = perRevisionInSlices(async (state: StateView, clock) => {
+    const count = perRevision(async (state: StateView, clock) => {
       takings++;
       let brokers = 0;
       await inSlices([...state.brokers.values()], clock, () => brokers++, 1);
@@ -98,10 +98,10 @@ describe('work in slices', () => {
     const h = new Harness();
     h.register('b1');
     h.register('b2');
-    for (let i = 0; i < 1_200; i++) h.create(`s${i}`);
+    for (let i = 0; i < 4_200; i++) h.create(`s${i}`);
     const turns = new Turns();
     const spreads = countSpreads(h.state, turns.clock);
-    // Three slices of 500 resources, without shards to count first.
+    // The clock stands still, so only the most steps of a slice end it. There are no shards to count first.
     for (let turn = 0; turn < 2; turn++) expect(await turns.next()).toBe(true);
     expect(await turns.next()).toBe(false);
     expect(await spreads).toMatchObject({ unbalancedResources: 0, maxLeaderSpreadPerResource: 0 });

@@ -1,7 +1,8 @@
 import * as z from 'zod';
 import { SHARE_ROLES } from '../../../../placement/layout/index.ts';
 import { noResource } from '../../../errors.ts';
-import { rankShares } from '../../../views/index.ts';
+import { mapInSlices, stepsInSlices } from '../../../platform/slices.ts';
+import { rankShares, withShares } from '../../../views/index.ts';
 import { defineRead } from '../method.ts';
 import { counterSchema, resourceKeySchema } from '../schemas/common.ts';
 import { zoneFields } from '../schemas/zones.ts';
@@ -52,28 +53,33 @@ const shares = defineRead({
   ) {
     await admitLarge();
     const { revision } = state;
-    const { table, ranking } = await rankShares[by](state, clock);
-    const text = search.toLowerCase();
-    const found = ranking.filter(
-      ({ resource }) => (only ?? resource) === resource && resource.toLowerCase().includes(text),
-    );
-    // A limited caller has named one resource, and sees only its workers.
-    const isShown = table.brokers.map(({ id }) => scope.hasBroker(state.brokers.get(id)));
-    const shown = <T>(columns: readonly T[]): T[] => columns.filter((_, at) => isShown[at]);
-    const rowOf = (resource: string | null): z.output<typeof shareRow> => {
-      const { counts, floors, ceilings, distance } = table.row(by, resource);
-      return { counts: shown(counts), floors: shown(floors), ceilings: shown(ceilings), distance };
-    };
-    if (scope.isLimited && found.length === 0) throw noResource(only ?? '');
-    return {
-      revision,
-      brokers: shown(table.brokers).map(({ id }) => id),
-      total: rowOf(scope.isLimited ? found[0]!.resource : null),
-      items: found.slice(offset, offset + limit).map(({ resource }) => ({ resource, ...rowOf(resource) })),
-      matches: found.length,
-      outOfLevel: found.filter(({ distance }) => distance > 0).length,
-      ...(!scope.isLimited && table.zoneFigures),
-    };
+    return withShares(state, clock, async (table) => {
+      const ranking = await rankShares(table, by, clock);
+      const text = search.toLowerCase();
+      const found = ranking.filter(
+        ({ resource }) => (only ?? resource) === resource && resource.toLowerCase().includes(text),
+      );
+      // A limited caller has named one resource, and sees only its workers.
+      const isShown = table.brokers.map(({ id }) => scope.hasBroker(state.brokers.get(id)));
+      const shown = <T>(columns: readonly T[]): T[] => columns.filter((_, at) => isShown[at]);
+      const rowOf = (resource: string | null): z.output<typeof shareRow> => {
+        const { counts, floors, ceilings, distance } = table.row(by, resource);
+        return { counts: shown(counts), floors: shown(floors), ceilings: shown(ceilings), distance };
+      };
+      if (scope.isLimited && found.length === 0) throw noResource(only ?? '');
+      return {
+        revision,
+        brokers: shown(table.brokers).map(({ id }) => id),
+        total: rowOf(scope.isLimited ? found[0]!.resource : null),
+        items: await mapInSlices(found.slice(offset, offset + limit), clock, ({ resource }) => ({
+          resource,
+          ...rowOf(resource),
+        })),
+        matches: found.length,
+        outOfLevel: found.filter(({ distance }) => distance > 0).length,
+        ...(!scope.isLimited && (await stepsInSlices(table.zoneFigures(), clock))),
+      };
+    });
   },
 });
 

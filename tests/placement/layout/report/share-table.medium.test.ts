@@ -12,8 +12,7 @@ function tableAfter(...events: object[]): ShareTable {
     maxPasses: 999,
   });
   const { cluster } = phases.at(-1)!;
-  const table = new ShareTable(cluster);
-  for (const row of cluster.assignments) table.add(row);
+  const table = ShareTable.of(cluster);
   return table;
 }
 
