@@ -181,6 +181,15 @@ export class Planner {
   }
 
   /**
+   * Makes the next pass explain its moves by the counts of that moment, and not by those of the last layout.
+   *
+   * @internal
+   */
+  forgetReasons(): void {
+    this.#reasons = null;
+  }
+
+  /**
    * Returns what the last layout has found about a shard, such as that no broker can take it.
    *
    * @internal

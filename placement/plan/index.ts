@@ -1,3 +1,3 @@
 // Plans and explains the rows of a cluster. None of it is part of the package's API.
 export { explainInFile, explainShard, type Explanation } from './explain.ts';
-export { plan } from './plan.ts';
+export { plan, planAgain } from './plan.ts';

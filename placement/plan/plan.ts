@@ -53,6 +53,25 @@ export function planCluster(
   return describe(pass, new Planner(cluster).run(pass), snapshot, measure);
 }
 
+/** For each cluster, a planner that knows the findings of the stored layout. */
+const readers = new WeakMap<Cluster, Planner>();
+
+/**
+ * Like `plan`, for a cluster that is read again and again. While no event is pending, only the first reading
+ * of a stored layout computes a layout, to learn its findings.
+ */
+export function planAgain(cluster: Cluster, nowMs: number, reports: Reports): Plan {
+  const isSettled = cluster.facts.events.length === 0;
+  const planner = (isSettled ? readers.get(cluster) : undefined) ?? new Planner(cluster);
+  readers.delete(cluster);
+  const pass = new Pass(cluster, nowMs, reports);
+  planner.forgetReasons();
+  const run = planner.run(pass);
+  // Nobody writes a layout that this planner decides, so it would then be ahead of the rows.
+  if (isSettled && run.result.decided === null) readers.set(cluster, planner);
+  return describe(pass, run, cluster.snapshotAt(nowMs), measureLevels);
+}
+
 /** Like `plan`, for the current layout while the next one is computed. */
 export function standingPlan(snapshot: PlacementSnapshot, reports: Reports): Plan {
   const pass = new Pass(new Cluster(snapshot), snapshot.nowMs, reports);

@@ -151,7 +151,12 @@ function* findChanges(before: Rows, after: Rows): Generator<void, Changes, void>
 
 function changedKeys<Row>(before: ReadonlyMap<string, Row>, after: ReadonlyMap<string, Row>): Set<string> {
   const changed = new Set<string>();
-  before.forEach((row, key) => after.get(key) !== row && changed.add(key));
-  after.forEach((_, key) => before.has(key) || changed.add(key));
+  let kept = 0;
+  after.forEach((row, key) => {
+    const old = before.get(key);
+    if (old !== undefined) kept++;
+    if (old !== row) changed.add(key);
+  });
+  if (kept < before.size) for (const key of before.keys()) if (!after.has(key)) changed.add(key);
   return changed;
 }

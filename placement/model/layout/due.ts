@@ -60,13 +60,13 @@ export class DueLater {
     const { brokers, resources, policy, nowMs } = rows;
     this.#rows = rows;
     this.#brokers = new Map(brokers.map((broker) => [broker.id, broker]));
-    this.#resources = new Map(resources.map((resource) => [resourceKey(resource), resource]));
     this.#open = brokers.filter((broker) => isLive(broker) && whyNoNewCopies(broker) === null);
     for (const broker of brokers) {
       if (broker.maxShards !== null) this.#free.set(broker.id, broker.maxShards);
       if (!isServing(broker) && replacedAtMs(broker, policy) > nowMs)
         this.#awaited.set(broker.id, { copies: 0, replaceable: 0 });
     }
+    this.#resources = new Map(this.needsAssignments ? resources.map((row) => [resourceKey(row), row]) : []);
   }
 
   /** Whether the caller must add the assignments. They are needed only if a re-replication lies ahead. */

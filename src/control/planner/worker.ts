@@ -1,16 +1,10 @@
 import { parentPort, receiveMessageOnPort, type MessagePort } from 'node:worker_threads';
 import { Cluster, interimPass, Pass } from '../../../placement/walk/index.ts';
 import { Planner } from '../../../placement/index.ts';
-import { plan } from '../../../placement/plan/index.ts';
+import { planAgain } from '../../../placement/plan/index.ts';
 import { runCurrent, standingPlan } from '../../../placement/meanwhile/index.ts';
 import { withPulses } from '../../../placement/layout/index.ts';
-import {
-  resourceKey,
-  type PlacementSnapshot,
-  type Plan,
-  type Reports,
-  type Step,
-} from '../../../placement/model/index.ts';
+import { resourceKey, type Plan, type Reports, type Step } from '../../../placement/model/index.ts';
 import { answerQuestion, needsLayout } from './questions.ts';
 import {
   COUNTS_PER_MESSAGE,
@@ -171,9 +165,11 @@ class PlannerThread {
       case 'interim':
         return this.#planInterim(params);
       case 'fullPlan':
-        return this.#show(call, params, plan);
+        return this.#show(call, params, planAgain);
       case 'standingPlan':
-        return this.#show(call, params, standingPlan);
+        return this.#show(call, params, (cluster, nowMs, reports) =>
+          standingPlan(cluster.snapshotAt(nowMs), reports),
+        );
       case 'standingSummary':
         return this.#summarizeCurrent(params);
       case 'question':
@@ -218,10 +214,10 @@ class PlannerThread {
   #show(
     kind: 'fullPlan' | 'standingPlan',
     facts: PlannerFacts,
-    make: (snapshot: PlacementSnapshot, reports: Reports) => Plan,
+    make: (cluster: Cluster, nowMs: number, reports: Reports) => Plan,
   ): PlannerCalls['fullPlan']['answer'] {
     this.#shown[kind] = null;
-    const made = make(this.#latest(facts).snapshotAt(facts.input.nowMs), facts.input.reports);
+    const made = make(this.#latest(facts), facts.input.nowMs, facts.input.reports);
     const { layout, pending, minimumLeaderMoves, nextDeadlineMs } = made;
     const { leaders, ...levels } = made.levels;
     const widest = Object.values(leaders).reduce((most, row) => Math.max(most, Object.keys(row).length), 1);
