@@ -123,18 +123,21 @@ export class BrokerTable {
   /** The constraints and leader zones that define this pool. It is `null` in the table of all brokers. */
   readonly #rules: Ruled | null;
   readonly #columns: BrokerColumns;
+  /** The rank that each broker has in a pool that it is not in. */
+  readonly #outsideRank: Int32Array;
   readonly #hasUnreachable: boolean;
   readonly #circumstances: Circumstances;
   readonly #pools = new Map<string, BrokerTable>();
   #excluded: readonly number[] | undefined;
 
-  /** @param brokers - the rows, or for a pool the columns of the table that it belongs to */
+  /** @param brokers - the rows or their columns, or for a pool the table that it is made from */
   constructor(
-    brokers: readonly Broker[] | BrokerColumns,
+    brokers: readonly Broker[] | BrokerColumns | BrokerTable,
     rules: Ruled | null = null,
     circumstances: Circumstances = {},
   ) {
-    const columns = (this.#columns = brokers instanceof BrokerColumns ? brokers : new BrokerColumns(brokers));
+    const base = brokers instanceof BrokerTable ? brokers : null;
+    const columns = (this.#columns = BrokerTable.#columnsOf(brokers));
     const rows = (this.rows = columns.rows);
     this.nowhere = rows.length;
     this.inWhole = columns.inWhole;
@@ -157,9 +160,9 @@ export class BrokerTable {
     }
     this.zones = columns.byZone(this.liveList);
     this.open = this.liveList.filter((b) => this.takes[b] === 1);
-    this.openGroups = this.groups.map((group) =>
-      group.filter((b) => this.takes[b] === 1 || b === this.nowhere),
-    );
+    const openGroups = this.groups.map((_, group): number[] => (group === VACANT ? [this.nowhere] : []));
+    for (const b of this.zones.flat()) if (this.takes[b] === 1) openGroups[this.groupOf[b]!]!.push(b);
+    this.openGroups = openGroups;
     this.closed = this.liveList.filter((b) => this.takes[b] === 0);
     this.#rules = rules;
     this.#hasUnreachable = circumstances.needsNoLinks !== true && columns.hasUnreachable;
@@ -173,14 +176,25 @@ export class BrokerTable {
       this.#isUnreachable(row)
         ? UNREACHABLE_PLACE
         : placeOf(row, { deploy: this.deploy, isLate: circumstances.late?.has(row.id) === true });
-    this.late = new Uint8Array(columns.column(place, 0));
+    // Only the pool's own brokers are visited. The others are as in the table that the pool was made from.
+    this.late = base?.late.slice() ?? new Uint8Array(rows.length + 1);
+    this.#outsideRank = base
+      ? base.#outsideRank
+      : columns.column((row) => (whyLeadsNothing(row) === null ? RANK.leaving : RANK.barred), RANK.leaving);
+    this.rank = this.#outsideRank.slice();
     this.leaderZones = rules?.leaderZones ?? [];
-    this.rank = columns.column((row, b) => {
-      if (whyLeadsNothing(row) !== null) return RANK.barred;
-      if (this.takes[b] === 0) return this.live[b] === 1 ? RANK.cordoned : RANK.leaving;
-      return this.openRank(b);
-    }, RANK.leaving);
+    for (const row of fitting) {
+      const b = this.indexOf(row.id);
+      this.late[b] = place(row);
+      if (this.live[b] === 0 || this.rank[b] === RANK.barred) continue;
+      this.rank[b] = this.takes[b] === 0 ? RANK.cordoned : this.openRank(b);
+    }
     this.leading = this.best(this.open);
+  }
+
+  static #columnsOf(brokers: readonly Broker[] | BrokerColumns | BrokerTable): BrokerColumns {
+    if (brokers instanceof BrokerTable) return brokers.#columns;
+    return brokers instanceof BrokerColumns ? brokers : new BrokerColumns(brokers);
   }
 
   /** The brokers that are live, but break the constraints of this pool. */
@@ -212,11 +226,7 @@ export class BrokerTable {
     if (!this.#pools.has(key))
       this.#pools.set(
         key,
-        new BrokerTable(
-          this.#columns,
-          { constraints, leaderZones },
-          { ...this.#circumstances, needsNoLinks },
-        ),
+        new BrokerTable(this, { constraints, leaderZones }, { ...this.#circumstances, needsNoLinks }),
       );
     return this.#pools.get(key)!;
   }

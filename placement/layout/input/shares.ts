@@ -60,6 +60,7 @@ export function rounded(parts: Float64Array, tolerance = 0): Shares {
   const floor = new Int32Array(parts.length);
   const ceiling = new Int32Array(parts.length);
   for (let b = 0; b < parts.length; b++) {
+    if (parts[b] === 0) continue;
     const whole = Math.round(parts[b]!);
     const part = (exact[b] = Math.abs(parts[b]! - whole) < EPSILON ? whole : parts[b]!);
     const slack = (part * tolerance) / 100;

@@ -192,15 +192,16 @@ export class Leaderships {
    * and of the brokers in `without`, is left out because it stays where it is.
    */
   poolLoads(group: readonly number[], without: ReadonlySet<number>): PoolLoad[] {
-    return [...this.#poolLoads]
-      .filter(([{ leading }]) => group.includes(leading[0] ?? NONE))
-      .map(([{ leading, rank }, byLeader]) => ({
-        members: leading,
-        load: byLeader.reduce(
-          (sum, load, b) => (without.has(b) || rank[b] === RANK.cordoned ? sum : sum + load),
-          0,
-        ),
-      }));
+    const members = new Set(group);
+    const found: PoolLoad[] = [];
+    this.#poolLoads.forEach((byLeader, { leading, rank }) => {
+      if (!members.has(leading[0] ?? NONE)) return;
+      let load = 0;
+      for (let b = 0; b < byLeader.length; b++)
+        if (byLeader[b] !== 0 && !without.has(b) && rank[b] !== RANK.cordoned) load += byLeader[b]!;
+      found.push({ members: leading, load });
+    });
+    return found;
   }
 
   /** Returns the broker's leaderships of the resource that the shard belongs to. */

@@ -1,11 +1,12 @@
 // Measures leaders and copies against the targets (`docs/reference/layouts.md`).
 // Example: three brokers lead 4, 1 and 1 shards of a resource. Each should lead 2, so `leadersPerResource` is 2 + 1 + 1.
 import { hasWorkerLabel, isService, objectiveList, type Objective } from '../../model/index.ts';
+import type { BrokerTable } from '../input/brokers.ts';
 import { EMPTY, IDLE, type LayoutInput } from '../input/input.ts';
 import { NONE, type Places, type Sets } from '../input/sets.ts';
 import { outside, type Shares } from '../input/shares.ts';
 import { changedLeaders, touchedShards } from './classes.ts';
-import type { Targets } from './targets.ts';
+import { memoized, type Targets } from './targets.ts';
 import { Spread } from './zones.ts';
 
 export interface Measured extends Objective {
@@ -119,15 +120,15 @@ function measureBrokers(
   const misplaced = brokers.counts();
   let leadersPerResource = 0;
   let copiesPerResource = 0;
-  pools.forEach(({ excluded }, r) => {
+  const inScope = new Set(liveList);
+  const measuredIn = memoized((pool: BrokerTable) => pool.liveList.filter((b) => inScope.has(b)));
+  pools.forEach((pool, r) => {
     if (!has(r)) return;
-    countResource(cluster, r, leader, copies, led.fill(0), copied.fill(0));
-    for (const b of excluded) {
-      misplaced[b]! += copied[b]!;
-      led[b] = copied[b] = 0;
-    }
-    leadersPerResource += distance(targets.leaders.shares[r]!, led, liveList, false, allLed);
-    copiesPerResource += distance(targets.copies.shares[r]!, copied, liveList, true, allCopied);
+    const among = measuredIn(pool);
+    for (const b of among) led[b] = copied[b] = 0;
+    countResource(cluster, r, { leader, copies }, { led, copied, misplaced });
+    leadersPerResource += distance(targets.leaders.shares[r]!, led, among, false, allLed);
+    copiesPerResource += distance(targets.copies.shares[r]!, copied, among, true, allCopied);
   });
   return {
     leadersPerResource,
@@ -141,18 +142,19 @@ function measureBrokers(
   };
 }
 
+/** Adds a resource's shards to the counts. A copy outside the resource's pool counts as misplaced. */
 function countResource(
-  { shards, state }: LayoutInput,
+  { shards, state, pools }: LayoutInput,
   r: number,
-  leader: Int32Array,
-  { first, end, broker }: Sets,
-  led: Int32Array,
-  copied: Int32Array,
+  { leader, copies: { first, end, broker } }: { leader: Int32Array; copies: Sets },
+  { led, copied, misplaced }: Record<'led' | 'copied' | 'misplaced', Int32Array>,
 ): void {
+  const { live } = pools[r]!;
   for (let s = shards.first[r]!, last = shards.first[r + 1]!; s < last; s++) {
     if (state[s] === IDLE) continue;
     if (leader[s] !== NONE) led[leader[s]!]!++;
-    for (let position = first[s]!; position < end[s]!; position++) copied[broker[position]!]!++;
+    for (let position = first[s]!; position < end[s]!; position++)
+      (live[broker[position]!] === 1 ? copied : misplaced)[broker[position]!]!++;
   }
 }
 

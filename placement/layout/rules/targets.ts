@@ -167,7 +167,9 @@ export function* sharesFor(
 /** Returns each broker's share of a resource's `count` leaderships, of which cordoned brokers keep `held`. */
 export function leaderShares(pool: BrokerTable, count: number, held: number): Shares {
   const { rank, leading, liveList } = pool;
-  const shares = beside(cordoned(pool), usualLeaders(pool, count), pool.sharesAmong(leading, count - held));
+  const closed = cordoned(pool);
+  const rest = pool.sharesAmong(leading, count - held);
+  const shares = closed.length === 0 ? rest : beside(closed, usualLeaders(pool, count), rest);
   if (leading.length === liveList.length) return shares;
   // The penalty of one rank is larger than any step of a squared distance, so rank comes before balance.
   const lowest = rank[leading[0] ?? pool.nowhere]!;

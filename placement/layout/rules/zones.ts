@@ -57,25 +57,25 @@ function raised(limit: number, factor: number, spaces: readonly number[]): numbe
  * @param capacity - the largest fraction that each broker's cap allows. Default: 1
  */
 export function copyParts(brokers: BrokerTable, rule: ZoneRule, capacity?: Float64Array): Float64Array {
-  const { zones, live, weight } = brokers;
-  const vessels = Array.from(live, (may, b) => ({
-    weight: weight[b]!,
-    least: 0,
-    most: may * (capacity?.[b] ?? 1),
-  }));
-  const spaces = zones.map((zone) => zone.reduce((sum, b) => sum + vessels[b]!.most, 0));
+  const { zones, liveList, weight } = brokers;
+  const vessels = new Map(
+    liveList.map((b) => [b, { weight: weight[b]!, least: 0, most: capacity?.[b] ?? 1 }]),
+  );
+  const spaces = zones.map((zone) => zone.reduce((sum, b) => sum + vessels.get(b)!.most, 0));
   const most = raised(rule.most, rule.factor, spaces);
   const least = rule.policy === 'zone' && zones.length < rule.factor ? 1 : 0;
   // The preferred leader zone needs a copy of every shard, so its lower bound is 1.
   const leaderZone = Math.min(brokers.leaderZones.length - 1, ...zones.map(([b]) => brokers.zoneRank(b!)));
   // Turn each zone's bounds into bounds for its brokers: what each broker has when the zone is at that bound.
   for (const zone of zones) {
-    const members = zone.map((b) => vessels[b]!);
+    const members = zone.map((b) => vessels.get(b)!);
     const lower = waterFill(brokers.zoneRank(zone[0]!) === leaderZone ? 1 : least, members);
     const upper = waterFill(most, members);
     members.forEach((vessel, i) => Object.assign(vessel, { least: lower[i], most: upper[i] }));
   }
-  return waterFill(rule.factor, vessels);
+  const parts = new Float64Array(brokers.nowhere + 1);
+  waterFill(rule.factor, [...vessels.values()]).forEach((part, i) => (parts[liveList[i]!] = part));
+  return parts;
 }
 
 /** A zone rule, with limits for each group that follow from the brokers' parts of the copies. */
