@@ -6,12 +6,9 @@ const BROKERS = 30;
 const STREAM_SIZES = [1, 3, 6, 12, 12, 24, 50, 100];
 const SHARDS_PER_CONFIRMATION = 1_000;
 
-interface Named {
-  readonly id: string;
-  readonly zone: string;
-}
+export type Named = Pick<Client.Registration, 'id' | 'zone' | 'labels' | 'weight'>;
 
-interface Placed {
+export interface Placed {
   readonly shard: string;
   readonly leader: string;
   readonly replicas: string[];
@@ -42,6 +39,7 @@ export function stripedCluster(shards: number): {
 }
 
 type Connection = Pick<Client.BrokerClientOptions, 'endpoints' | 'clusterId'>;
+type Behaviour = Pick<Client.BrokerClientOptions, 'otherBrokers' | 'copyStates'>;
 
 /** Brokers in this process that keep no records, and confirm their shards at once. */
 export class EmptyBrokers {
@@ -63,9 +61,15 @@ export class EmptyBrokers {
     return rows.filter(({ shard, leader }) => this.#running.get(leader)?.serves.has(shard) !== true).length;
   }
 
-  start(brokers: readonly Named[]): void {
-    for (const named of brokers)
-      this.#running.set(named.id, new EmptyBroker(this.#library, this.#connection, named));
+  clientOf(id: string): Client.BrokerClient {
+    const broker = this.#running.get(id);
+    if (broker === undefined) throw new Error(`${id} does not run`);
+    return broker.client;
+  }
+
+  start(brokers: readonly Named[], behaviour: Behaviour = {}): void {
+    const options = { ...this.#connection, ...behaviour };
+    for (const named of brokers) this.#running.set(named.id, new EmptyBroker(this.#library, options, named));
   }
 
   /** Closes their connections without a goodbye, as the end of a process does. */
@@ -80,35 +84,35 @@ export class EmptyBrokers {
 class EmptyBroker {
   readonly serves = new Set<string>();
   readonly #id: string;
-  readonly #client: Client.BrokerClient;
+  readonly client: Client.BrokerClient;
   /** The generation of each shard that waits for its confirmation. */
   readonly #opening = new Map<string, number>();
   #isConfirming = false;
   #isStopped = false;
 
-  constructor({ BrokerClient }: typeof Client, connection: Connection, { id, zone }: Named) {
-    this.#id = id;
-    this.#client = new BrokerClient({
-      ...connection,
-      registration: { id, zone, storeId: `store-${id}`, addresses: { client: '127.0.0.1:1' } },
+  constructor({ BrokerClient }: typeof Client, options: Connection & Behaviour, named: Named) {
+    this.#id = named.id;
+    this.client = new BrokerClient({
+      ...options,
+      registration: { ...named, storeId: `store-${named.id}`, addresses: { client: '127.0.0.1:1' } },
       handlers: {
         onView: (update) =>
           this.#see(
-            update.kind === 'all' ? [...this.serves, ...this.#client.view.assignments.keys()] : update.shards,
+            update.kind === 'all' ? [...this.serves, ...this.client.view.assignments.keys()] : update.shards,
           ),
       },
     });
-    this.#client.start();
+    this.client.start();
   }
 
   stop(): void {
     this.#isStopped = true;
-    this.#client.stop();
+    this.client.stop();
   }
 
   #see(shards: Iterable<string>): void {
     for (const shard of shards) {
-      const row = this.#client.view.assignments.get(shard);
+      const row = this.client.view.assignments.get(shard);
       const led = row?.leader === this.#id ? row : undefined;
       if (led?.state === 'active') this.serves.add(shard);
       else this.serves.delete(shard);
@@ -126,7 +130,7 @@ class EmptyBroker {
         .slice(0, SHARDS_PER_CONFIRMATION)
         .map(([shard, generation]) => ({ shard, generation }));
       try {
-        await this.#client.confirm(rows);
+        await this.client.confirm(rows);
         for (const { shard, generation } of rows)
           if (this.#opening.get(shard) === generation) this.#opening.delete(shard);
       } catch {

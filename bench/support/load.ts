@@ -71,6 +71,10 @@ export class RpcSocket {
     return connection;
   }
 
+  get bytesRead(): number {
+    return this.stream?.bytesRead ?? 0;
+  }
+
   call(method: string, params: Readonly<Record<string, unknown>>): Promise<unknown> {
     const id = this.next++;
     return new Promise((resolve, reject) => {
