@@ -50,20 +50,27 @@ function draw(shape: Shape, size: number): ClusterFile {
   return file;
 }
 
+const isFlagged = (row: Row): boolean => flagsOf(row).length > 0;
+
 async function compareSizes(): Promise<boolean> {
   const rows: Row[] = [];
   for (const shape of shapes) {
     const measureAt = (size: number): Promise<Map<string, Sample>> =>
       Lab.with(draw(shape, size), (lab) => measureAll(lab, choice));
     const [smalls, larges] = [await measureAt(shards), await measureAt(FACTOR * shards)];
-    for (const [title, large] of larges)
-      rows.push({ shape, title, small: smalls.get(title) as Sample, large });
+    const own = [...larges].map(([title, large]) => ({
+      shape,
+      title,
+      small: smalls.get(title) as Sample,
+      large,
+    }));
+    console.log(`${tableOf(values.all || values.cases !== '' ? own : own.filter(isFlagged))}\n`);
+    rows.push(...own);
   }
-  const flagged = rows.filter((row) => flagsOf(row).length > 0);
+  const flagged = rows.filter(isFlagged);
   const missing = readsWithoutCase();
-  console.log(tableOf(values.all || values.cases !== '' ? rows : flagged));
   console.log(
-    `\nseed ${seed}, ${shards} → ${FACTOR * shards} shards: ${flagged.length} of ${rows.length} rows are flagged`,
+    `seed ${seed}, ${shards} → ${FACTOR * shards} shards: ${flagged.length} of ${rows.length} rows are flagged`,
   );
   console.log(
     `the peak memory of a node: ${Math.max(...rows.map(({ large }) => large.peakMib)).toFixed(0)} MiB`,

@@ -71,9 +71,10 @@ function streams(draw: (shards: number, random: SimRandom) => Streams): Part {
 }
 
 const services: Part = (file, shards, random) => {
-  const crews = random.pick([[2], [2, 2, 3], [2, 2, 2, 5]]);
+  // Two workers on average keep 2,000 services within the limit of brokers.
+  const crews = random.pick([[2], [3, 1], [5, 1, 1, 1]]);
   for (let n = 0; n < shards / SHARDS_PER_SERVICE; n++) {
-    const [name, crew] = [`s${n}`, random.pick(crews)];
+    const [name, crew] = [`s${n}`, crews[n % crews.length] ?? 2];
     const labels = { [`evenkeel/worker/stream:${name}`]: `${SHARDS_PER_SERVICE}` };
     file.resources.push({
       name,
