@@ -17,7 +17,7 @@ export interface Placed {
 /** Returns a cluster file with streams of mixed sizes. Their shards lie on the brokers in turn, each in all three zones. */
 export function stripedCluster(shards: number): {
   version: 1;
-  brokers: Named[];
+  brokers: { readonly id: string; readonly zone: string }[];
   resources: object[];
   assignments: Placed[];
 } {
