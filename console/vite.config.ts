@@ -22,7 +22,7 @@ export default defineConfig({
   worker: { format: 'es', rolldownOptions: { checks: { bundlerTimings: false } } },
   // The what-if worker reads only JSON that the console has written, so it needs no package to parse files.
   resolve: {
-    alias: [{ find: /^.*\/encoding\/(?:document|yaml)\.ts$/, replacement: '/src/what-if/no-parsers.ts' }],
+    alias: [{ find: /^.*\/encoding\/document\.ts$/, replacement: '/src/what-if/no-parsers.ts' }],
   },
   build: {
     outDir: '../dist/console',

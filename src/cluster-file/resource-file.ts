@@ -8,7 +8,8 @@ import {
 } from '../../placement/model/index.ts';
 import { MAX_RESOURCE_CHANGES, resourceProblem } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
-import { parseYaml, type YamlDocument } from '../platform/encoding/yaml.ts';
+import { parseDocuments } from '../platform/encoding/document.ts';
+import type { YamlDocument } from '../platform/encoding/yaml.ts';
 import { issueText, place, safeRead } from './parse.ts';
 import { FILE_VALUES } from './schema.ts';
 import { inputSchemas } from './table-schema.ts';
@@ -34,7 +35,8 @@ const answerSchema = z.union([
 /** A resource of a file, and where it begins, as in `resources.yaml:12`. */
 export interface ListedResource {
   readonly resource: WantedResource;
-  readonly at: string;
+  /** Finding a line may read the whole file again, so call this only for an error. */
+  readonly at: () => string;
 }
 
 /**
@@ -44,8 +46,7 @@ export interface ListedResource {
  * @throws EvenkeelError `invalid_argument` or `limit_exceeded`, with the line of the first problem
  */
 export function parseResourceFile(text: string, name: string): ListedResource[] {
-  // JSON is parsed as YAML too, since only the YAML parser gives the line of each resource.
-  const documents = parseYaml(text, name);
+  const documents = parseDocuments(text, name);
   // An empty file is refused. With `--prune`, the empty output of a failed program would otherwise delete
   // everything.
   if (documents.length === 0)
@@ -55,11 +56,12 @@ export function parseResourceFile(text: string, name: string): ListedResource[] 
 
 /** Throws `invalid_argument` if a resource is listed twice, in one file or in two. */
 export function checkListedOnce(listed: readonly ListedResource[]): void {
-  const seen = new Map<string, string>();
+  const seen = new Map<string, ListedResource['at']>();
   for (const { resource, at } of listed) {
     const key = resourceKey(resource);
     const first = seen.get(key);
-    if (first !== undefined) throw invalid(at, `${key} is also listed at ${first}: leave one of them out`);
+    if (first !== undefined)
+      throw invalid(at(), `${key} is also listed at ${first()}: leave one of them out`);
     seen.set(key, at);
   }
 }
@@ -82,11 +84,11 @@ function resourcesIn({ value, placeOf }: YamlDocument): ListedResource[] {
     throw invalid(placeOf(path), place(issue.path) + issueText(issue));
   }
   return (data?.resources ?? []).map((resource, i) => {
-    const at = placeOf([answered === undefined ? 'resources' : 'items', i]);
+    const at = (): string => placeOf([answered === undefined ? 'resources' : 'items', i]);
     // Without a replication factor, only the cluster knows whether `minInSync` is too high.
     const replicationFactor = resource.replicationFactor ?? resourceSettings.replicationFactor.max;
     const problem = resourceProblem(completeResource({ ...resource, replicationFactor }));
-    if (problem !== null) throw new EvenkeelError(problem.code, `${at}: ${problem.message}`);
+    if (problem !== null) throw new EvenkeelError(problem.code, `${at()}: ${problem.message}`);
     return { resource, at };
   });
 }

@@ -4,6 +4,6 @@ export function parseDocument(text: string): unknown {
   return JSON.parse(text);
 }
 
-export function parseYaml(): never {
+export function parseDocuments(): never {
   throw new Error('the console reads only JSON');
 }

@@ -83,6 +83,6 @@ async function readFiles({ readText }: CliEnvironment, paths: readonly string[])
 function withLine(error: unknown, listed: readonly ListedResource[]): unknown {
   if (!(error instanceof EvenkeelError)) return error;
   const key = /^\w+:[^\s:]+/.exec(error.message)?.[0];
-  const at = listed.find(({ resource }) => resourceKey(resource) === key)?.at;
+  const at = listed.find(({ resource }) => resourceKey(resource) === key)?.at();
   return at === undefined ? error : new EvenkeelError(error.code, `${at}: ${error.message}`, error.data);
 }
