@@ -181,7 +181,13 @@ export interface BrokerAnswers {
     /** The ids of the shards whose unsavable values an operator has given up. */
     readonly discardUnsaved?: readonly string[];
   };
-  readonly watch: { readonly watchId: number; readonly revision: number; readonly failoverMs?: number };
+  readonly watch: {
+    readonly watchId: number;
+    readonly revision: number;
+    readonly failoverMs?: number;
+    /** Set if the node follows `filter.ownBrokers`. */
+    readonly ownBrokers?: true;
+  };
   readonly extendWatch: Readonly<Record<string, never>>;
   readonly unwatch: Readonly<Record<string, never>>;
   readonly report: BrokerAnswers['confirm'] & {

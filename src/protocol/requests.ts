@@ -216,6 +216,7 @@ const watchFilter = message({
   broker: withDefault(string, null),
   resources: optional(resourceKeys),
   otherBrokers: offSwitch,
+  ownBrokers: flag,
   runs: flag,
 });
 

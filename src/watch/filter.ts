@@ -1,4 +1,4 @@
-import { hasWorkerLabel, worksOn } from '../../placement/model/broker/workers.ts';
+import { hasWorkerLabel, worksOnAny } from '../../placement/model/broker/workers.ts';
 import { isOnlyMeasured, type AssignmentRow, type BrokerRow, type Change } from '../state/index.ts';
 
 /** Which rows a watch wants. An empty filter selects all assignments and all brokers. */
@@ -10,17 +10,29 @@ export interface WatchFilter {
   readonly otherBrokers?: boolean;
   /** With `false`, the watch gets no worker's row but those of `broker` and of the workers of `resources`. */
   readonly otherWorkers?: boolean;
+  /**
+   * With `true`, a snapshot has only the workers of `resources` and the brokers that their shards name. A broker that a
+   * shard names later comes with that change. It is set only if `resources` lists keys.
+   */
+  readonly ownBrokers?: boolean;
   /** Whether a snapshot sends the normally served shards of `resources` as compact runs, in place of rows. */
   readonly runs?: boolean;
 }
 
 /** Returns a text that is the same for filters that select the same rows. */
-export function filterKey({ broker, resources, otherBrokers, otherWorkers }: WatchFilter): string {
+export function filterKey({
+  broker,
+  resources,
+  otherBrokers,
+  otherWorkers,
+  ownBrokers,
+}: WatchFilter): string {
   return JSON.stringify([
     broker,
     typeof resources === 'object' ? [...resources].sort() : resources,
     otherBrokers,
     otherWorkers,
+    ownBrokers,
   ]);
 }
 
@@ -47,15 +59,17 @@ function wantsResource(key: string, { resources }: WatchFilter): boolean {
 }
 
 /**
- * Whether a watch wants a broker's row. It gets every broker unless it declines, since a copy needs the
+ * Whether a watch follows a broker's row. It gets every broker unless it declines, since a copy needs the
  * others' addresses.
  */
 export function wantsBroker({ id, labels }: Pick<BrokerRow, 'id' | 'labels'>, filter: WatchFilter): boolean {
-  const { broker, resources = [], otherBrokers, otherWorkers } = filter;
+  const { broker, resources, otherBrokers, otherWorkers, ownBrokers } = filter;
   if (id === broker) return true;
   if (otherBrokers === false) return false;
-  if (otherWorkers !== false || resources === 'all' || !hasWorkerLabel(labels)) return true;
-  return [...resources].some((resource) => worksOn(labels, resource));
+  const wantsAllWorkers = (otherWorkers !== false && ownBrokers !== true) || resources === 'all';
+  return (
+    wantsAllWorkers || !hasWorkerLabel(labels) || (resources !== undefined && worksOnAny(labels, resources))
+  );
 }
 
 /** Selects the changes of one revision for a watch. */

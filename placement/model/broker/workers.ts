@@ -27,6 +27,13 @@ export function worksOn(labels: Labels | undefined, resource: string): boolean {
   return labels?.[PREFIX + resource] !== undefined;
 }
 
+/** Whether a broker with these labels is a worker of one of the resources. */
+export function worksOnAny(labels: Labels | undefined, resources: ReadonlySet<string>): boolean {
+  for (const key in labels)
+    if (key.startsWith(PREFIX) && resources.has(key.slice(PREFIX.length))) return true;
+  return false;
+}
+
 /** Returns the resources that the labels name, each with its number of shards as written. */
 export function namedResources(labels: Labels = {}): { resource: string; shards: string }[] {
   return Object.entries(labels)

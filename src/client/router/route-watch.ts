@@ -86,6 +86,8 @@ export class RouteWatch {
   #state: State = { name: 'offline' };
   #loaded: Loaded | null = null;
   #accepted: Accepted | null = null;
+  /** Whether the last node that accepted the watch sent only the brokers of the watched resources. */
+  #hasOwnBrokers = false;
   #openedAtMs = 0;
   #failures = 0;
 
@@ -177,13 +179,18 @@ export class RouteWatch {
     };
     const answer = await connection.request(
       'watch',
-      { filter: { resources, runs: this.#options.copies !== true }, ...from },
+      { filter: { resources, ownBrokers: true, runs: this.#options.copies !== true }, ...from },
       REQUEST_TIMEOUT_MS,
     );
     this.failoverMs = answer.failoverMs ?? DEFAULT_FAILOVER_MS;
     this.#link.accepted();
     this.#failures = 0;
+    // A node of 0.10.0 assumes that a watcher has every broker, so it cannot resume a watch that lacks some.
+    const needsSnapshot = position !== null && this.#hasOwnBrokers && answer.ownBrokers !== true;
+    this.#hasOwnBrokers = answer.ownBrokers === true;
+    if (needsSnapshot) this.#reach(null);
     if (this.#link.current !== connection) return;
+    if (needsSnapshot) return this.#link.renew();
     this.#accepted = { connection, watchId: answer.watchId, extendedAtMs: null };
     this.#loadMissing();
   }

@@ -73,6 +73,8 @@ interface Table {
   readonly hints: Map<number, Owner>;
   /** The copies of each shard that has a follower in sync or a copy's address. It is `null` unless routes name copies. */
   readonly copies: Map<number, Copies> | null;
+  /** The brokers that were loaded with the table. A later snapshot of other resources may lack them. */
+  readonly brokers: ReadonlyMap<string, { current: Leader | null }>;
 }
 
 /** The leaders of the shards of some resources, with only the fields that a router needs. */
@@ -99,7 +101,7 @@ export class Routes {
     if (hint !== undefined && broker.presence !== 'up') return null;
     const { leader, address, addresses } = broker;
     const target = { shard, epoch: hint?.epoch ?? table.epochs[shard] ?? 0, leader, address, addresses };
-    return table.copies === null ? target : this.#withCopies(target, table.copies.get(shard));
+    return table.copies === null ? target : this.#withCopies(target, table);
   }
 
   /**
@@ -209,13 +211,14 @@ export class Routes {
     for (const [resource, table] of earlier.#tables) if (isKept(resource)) this.#tables.set(resource, table);
   }
 
-  #withCopies(target: Target, copies: Copies | undefined): Target {
+  #withCopies(target: Target, table: Table): Target {
+    const copies = table.copies?.get(target.shard);
     const copyOn = (id: string): Pick<Target, 'copyAddress'> => {
       const copy = copies?.copyAddresses?.find(({ broker }) => broker === id);
       return copy === undefined ? {} : { copyAddress: copy.address };
     };
     const followers = (copies?.inSync ?? []).flatMap((id): Follower[] => {
-      const broker = this.#brokers.get(id)?.current;
+      const broker = table.brokers.get(id)?.current;
       if (id === target.leader || broker?.presence !== 'up') return [];
       return [{ broker: id, address: broker.address, addresses: broker.addresses, ...copyOn(id) }];
     });
@@ -246,6 +249,7 @@ export class Routes {
       causes: new Map(),
       hints: new Map(),
       copies: this.#namesCopies ? new Map() : null,
+      brokers: this.#brokers,
     };
     this.#tables.set(resource, table);
     return table;

@@ -32,8 +32,8 @@ export function extensionOf(filter: WatchFilter, keys: readonly string[]): Exten
   const all = new Set([...filter.resources, ...resources]);
   if (all.size > MAX_WATCHED_RESOURCES)
     throw new EvenkeelError('limit_exceeded', `a watch has at most ${MAX_WATCHED_RESOURCES} resources`);
-  // The watcher already has the rows of the brokers, unless it sees only the workers of its own resources.
-  const hasBrokers = filter.otherWorkers !== false;
+  // The watcher already has the rows of the brokers, unless it sees only those of its own resources.
+  const hasBrokers = filter.otherWorkers !== false && filter.ownBrokers !== true;
   return {
     resources,
     missing: { ...filter, resources, ...(hasBrokers && { otherBrokers: false }) },

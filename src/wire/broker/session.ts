@@ -345,6 +345,7 @@ export class BrokerSession {
       const failoverMs = this.#host.failoverMs();
       return request.resources !== undefined && failoverMs > DEFAULT_FAILOVER_MS ? { failoverMs } : {};
     };
+    const filter = { ...filterOf(request), ...(isLimited(authorization) && { otherWorkers: false }) };
     const watch = new BrokerWatch(
       {
         node,
@@ -358,7 +359,7 @@ export class BrokerSession {
         tooSlow: () => this.close(CLOSE.tryLater, 'the broker does not read its watch: connect again'),
       },
       watchId,
-      { ...filterOf(request), ...(isLimited(authorization) && { otherWorkers: false }) },
+      filter,
     );
     // The watch is entered before the wait, so that waiting watches count towards the limit.
     this.#watches.set(watchId, {
@@ -377,7 +378,12 @@ export class BrokerSession {
       throw error;
     }
     if (this.#closed) throw new EvenkeelError('unavailable', 'the connection has closed');
-    return { watchId, revision: watch.start(request.fromRevision), ...failover() };
+    return {
+      watchId,
+      revision: watch.start(request.fromRevision),
+      ...failover(),
+      ...(filter.ownBrokers && { ownBrokers: true }),
+    };
   }
 
   #extendWatch(
@@ -448,10 +454,12 @@ function isLimited({ principal }: Authorization): boolean {
   return principal?.limited !== undefined && principal.role === null;
 }
 
-function filterOf({ broker, resources, otherBrokers, runs }: Request<'watch'>): WatchFilter {
+function filterOf({ broker, resources, otherBrokers, ownBrokers, runs }: Request<'watch'>): WatchFilter {
+  const hasKeys = resources?.includes(ALL_RESOURCES) === false;
   return {
     ...(broker !== null && { broker }),
     ...(resources && { resources: resources.includes(ALL_RESOURCES) ? 'all' : new Set(resources) }),
+    ...(hasKeys && ownBrokers && otherBrokers !== false && { ownBrokers }),
     ...(otherBrokers === false && { otherBrokers }),
     ...(resources && runs && { runs }),
   };

@@ -3,6 +3,7 @@ import type { StateView } from '../../state/index.ts';
 import { filterKey, type Selection, type WatchFilter } from '../../watch/index.ts';
 import { snapshotParts, type SnapshotParts, type SnapshotPush } from './snapshot.ts';
 
+export type ChangesPush = Extract<BrokerPush, { type: 'watch.changes' }>;
 type Frame = ReturnType<BrokerCodec['encode']>;
 
 /** One watcher's position in a snapshot. */
@@ -30,19 +31,25 @@ export class SharedPushes {
    * messages for the latest changes are kept.
    */
   #selection: Selection | null = null;
-  readonly #byWatchId = new Map<number, BrokerPush>();
+  readonly #byForm = new Map<string, ChangesPush>();
   /** The snapshots that some watcher is still reading, by watch id and filter. */
   readonly #snapshots = new Map<string, SharedSnapshot>();
   readonly #frames = new WeakMap<BrokerPush, Map<BrokerCodec, Frame>>();
 
-  /** Returns the message with these changes for a watch with this id. */
-  message(selection: Selection, watchId: number, build: () => BrokerPush): BrokerPush {
+  /** Returns the message with these changes for a watch with this id and filter. */
+  message(
+    selection: Selection,
+    watchId: number,
+    { ownBrokers }: WatchFilter,
+    build: () => ChangesPush,
+  ): ChangesPush {
     if (selection !== this.#selection) {
       this.#selection = selection;
-      this.#byWatchId.clear();
+      this.#byForm.clear();
     }
-    const message = this.#byWatchId.get(watchId) ?? this.#share(build());
-    this.#byWatchId.set(watchId, message);
+    const form = `${watchId} ${ownBrokers}`;
+    const message = this.#byForm.get(form) ?? this.#share(build());
+    this.#byForm.set(form, message);
     return message;
   }
 

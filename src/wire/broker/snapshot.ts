@@ -8,7 +8,8 @@ import {
   type ResourceRow,
   type StateView,
 } from '../../state/index.ts';
-import { matchesFilter, wantsBroker, type WatchFilter } from '../../watch/index.ts';
+import { matchesFilter, type WatchFilter } from '../../watch/index.ts';
+import { brokersOf, snapshotBrokers } from './own-brokers.ts';
 import { watchedAssignment, watchedBroker, watchedResource } from './rows.ts';
 
 /** The most rows in one message, about 100 KiB. */
@@ -29,17 +30,22 @@ export type SnapshotParts = Generator<SnapshotPush | null, never>;
  */
 export function* snapshotParts(state: StateView, filter: WatchFilter, watchId: number): SnapshotParts {
   const { revision } = state;
-  const brokers = [...state.brokers.values()].filter((row) => wantsBroker(row, filter));
+  const allBrokers = [...state.brokers.values()];
   const wanted = filter.resources && resourcesNamed(state, filter.resources);
   const resources = wanted?.map(([, resource]) => watchedResource(resource));
   const runs = filter.runs === true ? new Runs(wanted ?? []) : undefined;
   const all = candidateRows(state, filter);
   const rows: AssignmentRow[] = [];
+  const named = new Set<string>();
   for (let from = 0; from < all.length; from += ROWS_AT_ONCE) {
     if (from > 0) yield null;
-    for (const row of all.slice(from, from + ROWS_AT_ONCE))
-      if (matchesFilter(row, filter) && runs?.take(row) !== true) rows.push(row);
+    for (const row of all.slice(from, from + ROWS_AT_ONCE)) {
+      if (!matchesFilter(row, filter)) continue;
+      if (filter.ownBrokers === true) for (const id of brokersOf(row)) named.add(id);
+      if (runs?.take(row) !== true) rows.push(row);
+    }
   }
+  const brokers = snapshotBrokers(allBrokers, filter, named);
   // Brokers, resources, assignments and runs are treated as one long list, which is cut into chunks.
   const rowsAt = brokers.length + (resources?.length ?? 0);
   const runsAt = rowsAt + rows.length;

@@ -4,10 +4,18 @@ import { EvenkeelError } from '../../errors.ts';
 import type { ControlNode, OpenWatch } from '../../node/index.ts';
 import type { Gate } from '../../platform/semaphore.ts';
 import { positionAt, type Change, type ChangeSet } from '../../state/index.ts';
-import { filterChanges, Replay, type FanOut, type Selection, type WatchFilter } from '../../watch/index.ts';
+import {
+  filterChanges,
+  Replay,
+  type FanOut,
+  type Selection,
+  type WatchedRowChange,
+  type WatchFilter,
+} from '../../watch/index.ts';
 import { extensionOf, type Extension } from './extension.ts';
+import { withNewBrokers } from './own-brokers.ts';
 import { watchedChange } from './rows.ts';
-import type { SharedPushes, SnapshotReader } from './shared-pushes.ts';
+import type { ChangesPush, SharedPushes, SnapshotReader } from './shared-pushes.ts';
 
 /** The most changes in one message. */
 const MAX_WATCH_ROWS = 1_000;
@@ -197,15 +205,17 @@ export class BrokerWatch implements OpenWatch {
       this.#whenRead(() => (isFull ? this.#follow() : this.#takeLong(selection, 0, [])));
       return;
     }
-    const { shared, node } = this.#host;
-    const build = (): BrokerPush =>
+    const build = (): ChangesPush =>
       this.#stamped({
         type: 'watch.changes',
         watchId: this.#id,
         revision,
-        changes: changes.map((change) => watchedChange(change, node.state)),
+        changes: this.#watched(changes),
       });
-    this.#host.push(shared.message(selection, this.#id, build));
+    const message = this.#host.shared.message(selection, this.#id, this.#filter, build);
+    // The rows of new brokers can make the message too long.
+    if (message.changes.length > MAX_WATCH_ROWS) this.#pushChanges(revision, message.changes);
+    else this.#host.push(message);
   }
 
   #takeBacklog(set: ChangeSet): void {
@@ -217,8 +227,7 @@ export class BrokerWatch implements OpenWatch {
       this.#whenRead(() => this.#takeLong(set, 0, []));
     } else {
       const { revision, changes } = set;
-      const wanted = this.#wanted(changes);
-      if (wanted.length > 0) this.#pushChanges(revision, wanted, false);
+      this.#pushChanges(revision, this.#wanted(changes));
       this.#revision = revision;
     }
   }
@@ -231,28 +240,40 @@ export class BrokerWatch implements OpenWatch {
     const { revision, changes } = set;
     const next = from + CHANGES_AT_ONCE;
     const done = next >= changes.length;
-    let wanted = [...kept, ...this.#wanted(changes.slice(from, next))];
-    if (wanted.length > MAX_WATCH_ROWS) {
-      this.#pushChanges(revision, wanted.slice(0, MAX_WATCH_ROWS), true);
-      wanted = wanted.slice(MAX_WATCH_ROWS);
-    }
+    const wanted = this.#pushParts(revision, [...kept, ...this.#wanted(changes.slice(from, next))]);
     if (!done) {
       this.#whenRead(() => this.#takeLong(set, next, wanted));
       return;
     }
-    if (wanted.length > 0) this.#pushChanges(revision, wanted, false);
+    this.#pushChanges(revision, wanted);
     this.#revision = revision;
     this.#whenRead(() => this.#follow());
   }
 
   #wanted(changes: readonly Change[]): WatchedChange[] {
-    const { state } = this.#host.node;
-    return filterChanges(changes, this.#filter).map((change) => watchedChange(change, state));
+    return this.#watched(filterChanges(changes, this.#filter));
   }
 
-  #pushChanges(revision: number, changes: readonly WatchedChange[], isPart: boolean): void {
-    const more = isPart ? ({ more: true } as const) : {};
-    this.#push({ type: 'watch.changes', watchId: this.#id, revision, changes, ...more });
+  #watched(changes: readonly WatchedRowChange[]): WatchedChange[] {
+    const { state } = this.#host.node;
+    const all = this.#filter.ownBrokers === true ? withNewBrokers(changes, state) : changes;
+    return all.map((change) => watchedChange(change, state));
+  }
+
+  /** Sends the last changes of a revision. */
+  #pushChanges(revision: number, all: readonly WatchedChange[]): void {
+    const changes = this.#pushParts(revision, all);
+    if (changes.length > 0) this.#push({ type: 'watch.changes', watchId: this.#id, revision, changes });
+  }
+
+  /** Sends full messages until the rest fits into one, and returns that rest. */
+  #pushParts(revision: number, all: readonly WatchedChange[]): readonly WatchedChange[] {
+    let rest = all;
+    for (; rest.length > MAX_WATCH_ROWS; rest = rest.slice(MAX_WATCH_ROWS)) {
+      const changes = rest.slice(0, MAX_WATCH_ROWS);
+      this.#push({ type: 'watch.changes', watchId: this.#id, revision, changes, more: true });
+    }
+    return rest;
   }
 
   #resync(): void {
@@ -346,7 +367,7 @@ export class BrokerWatch implements OpenWatch {
     this.#host.push(this.#stamped(message));
   }
 
-  #stamped(message: BrokerPush): BrokerPush {
+  #stamped<Message extends BrokerPush>(message: Message): Message {
     const { state } = this.#host.node;
     return 'revision' in message ? Object.assign(message, positionAt(state, message.revision)) : message;
   }

@@ -84,7 +84,7 @@ describe('the fan-out', () => {
     const codec = { ...json, encode: (message: object) => (encodings++, json.encode(message)) };
     for (const selection of got.flat()) {
       const build = (): BrokerPush => ({ type: 'watch.changes', watchId: 1, revision: 1, changes: [] });
-      shared.frame(shared.message(selection, 1, build), codec);
+      shared.frame(shared.message(selection, 1, {}, build), codec);
     }
     expect([got.flat().length, encodings]).toEqual([4, 1]);
   });

@@ -9,18 +9,24 @@ const NAMES = Array.from({ length: 20 }, (_, n) => `s${n}`);
 
 interface Request {
   readonly type: string;
+  readonly filter?: object;
 }
 
 type Tamper = (request: Request, connection: Connection) => Request;
 
 /** Starts a cluster with streams, and a router whose requests are recorded and pass through `tamper`. */
-async function streams(options: RouterOptions, tamper: Tamper = (request) => request) {
+async function streams(
+  options: RouterOptions,
+  tamper: Tamper = (request) => request,
+  prepare?: (world: ServiceWorld) => Promise<void>,
+) {
   const world = await ServiceWorld.start();
-  await world.broker('b1');
+  const b1 = await world.broker('b1');
   for (const name of NAMES) await world.call('resource.create', { name, shards: 2 });
   const probe = await world.router({ resources: NAMES });
   await world.until('all shards', () => NAMES.every((name) => probe.route(name, 'a') !== null));
   probe.close();
+  await prepare?.(world);
   const real = world.network.netOf(world.process('tap'));
   const requests: Request[] = [];
   const connect: Net['connect'] = async (...args) => {
@@ -35,7 +41,7 @@ async function streams(options: RouterOptions, tamper: Tamper = (request) => req
   };
   const router = await world.router({ ...options, net: { listen: real.listen.bind(real), connect } });
   const leaderOf = (name: string) => world.outcome(router.send(name, 'a', ({ leader }) => leader));
-  return { world, router, requests, leaderOf };
+  return { world, b1, router, requests, leaderOf };
 }
 
 describe('the first use of a resource', () => {
@@ -108,5 +114,40 @@ describe('the first use of a resource', () => {
     expect(await leaderOf('s1')).toBe('b1');
     expect(requests.at(-1)).toMatchObject({ filter: { resources: ['stream:s0', 'stream:s1'] } });
     expect(router.errors).toEqual([]);
+  });
+});
+
+describe('a broker that has no shard of the router at its start', () => {
+  it.each([
+    ['this release', false],
+    ['0.10.0', true],
+  ])('is learnt with its first shard, after the watch resumes on a node of %s', async (_release, isOld) => {
+    let hasBroken = false;
+    let open: Connection | undefined;
+    const { world, b1, router, requests } = await streams(
+      { resources: ['e'] },
+      (request, connection) => {
+        open = connection;
+        return isOld && hasBroken
+          ? { ...request, filter: { ...request.filter, ownBrokers: false } }
+          : request;
+      },
+      async (started) => {
+        await started.call('resource.create', { name: 'e', shards: 1, durable: false });
+        await started.advance(5_000);
+        await started.broker('b2');
+      },
+    );
+    expect(router.route('e', 'a')?.leader).toBe('b1');
+    hasBroken = true;
+    open?.terminate();
+    await world.advance(5_000);
+    b1.stop();
+    await world.until('the new leader', () => router.route('e', 'a')?.leader === 'b2');
+    expect(requests.map((request) => 'fromRevision' in request)).toEqual([
+      false,
+      true,
+      ...(isOld ? [false] : []),
+    ]);
   });
 });
