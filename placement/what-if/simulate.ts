@@ -57,6 +57,8 @@ export interface SimulateOptions {
   /** The most passes in one phase. Default: 100,000. */
   readonly maxPasses?: number | undefined;
   readonly observer?: WhatIfObserver | undefined;
+  /** Whether `levels.leaders` leaves out the brokers that lead none of a resource, which is far cheaper in a large cluster. */
+  readonly omitZeros?: boolean | undefined;
 }
 
 /** One written step, as `simulate` prints it. */
@@ -112,7 +114,7 @@ export interface Simulation {
  */
 export function simulate(
   file: ClusterFile,
-  { events: given, maxPasses = DEFAULT_MAX_PASSES, observer }: SimulateOptions,
+  { events: given, maxPasses = DEFAULT_MAX_PASSES, observer, omitZeros = false }: SimulateOptions,
   plannerOf: (rows: Cluster) => Pick<Planner, 'pass'> = (rows) => new Planner(rows),
 ): Simulation {
   checkWhole(file);
@@ -145,7 +147,7 @@ export function simulate(
       unplaceable,
       unspread,
       conflicts,
-      levels: withZeros(levels),
+      levels: omitZeros ? levels : withZeros(levels),
       ...(zoneRisks.length > 0 && { zoneRisks }),
       cluster: cluster.file(),
     };
@@ -167,14 +169,19 @@ export function simulate(
  * @example
  * const { moves } = planFile(parseClusterFile(await readFile('cluster.json', 'utf8')));
  */
-export function planFile(file: ClusterFile): Plan & { readonly later: readonly DueRow[] } {
+export function planFile(
+  file: ClusterFile,
+  { omitZeros = false }: Pick<SimulateOptions, 'omitZeros'> = {},
+): Plan & { readonly later: readonly DueRow[] } {
   checkWhole(file);
   const cluster = new WhatIfCluster(file);
   cluster.beginPass();
   const snapshot = cluster.snapshot();
   const due = new DueLater(snapshot);
   if (due.needsAssignments) for (const row of snapshot.assignments) due.add(row);
-  const made = planCluster(cluster, snapshot, cluster.reports(), (rows) => withZeros(measureLevels(rows)));
+  const made = planCluster(cluster, snapshot, cluster.reports(), (rows) =>
+    omitZeros ? measureLevels(rows) : withZeros(measureLevels(rows)),
+  );
   return Object.assign(made, { later: due.list() });
 }
 

@@ -7,7 +7,7 @@ import { nounsOf } from './state.ts';
 export const BROKERS = readOf('broker.list', {});
 export const LEADER_TOTALS = readOf('placement.shares', { limit: 0 });
 export const COPY_TOTALS = readOf('placement.shares', { by: 'copies', limit: 0 });
-export const LOADS = readOf('placement.levels', { by: 'load' });
+export const LOADS = readOf('placement.levels', { by: 'load', omitLeaders: true });
 
 const LOADS_REST_MS = 10_000;
 

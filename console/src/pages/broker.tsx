@@ -5,7 +5,7 @@ import type { AdminResult } from '../../../src/client/index.ts';
 import { bytesText } from '../../../src/platform/text/byte-sizes.ts';
 import { BrokerButtons, BrokerDialog, type Asked } from '../brokers/actions.tsx';
 import { leaseText, loadShareText, notesOf } from '../brokers/columns.tsx';
-import { LOADS, type Loads } from '../brokers/reads.ts';
+import type { Loads } from '../brokers/reads.ts';
 import { isGone, isWorker, labelTexts, servicesOf, stateOf, type BrokerItem } from '../brokers/state.ts';
 import { useQuery } from '../data/query.ts';
 import { href, type Route } from '../data/route.ts';
@@ -22,7 +22,7 @@ type Levels = AdminResult<'placement.levels'>;
 /** One broker or worker: its state, what it leads, its shards and its events. */
 export function Broker({ subject: id }: Route): JSX.Element {
   const query = useQuery('broker.show', { id });
-  const levels = useQuery(...LOADS).data;
+  const levels = useQuery('placement.levels', { by: 'load', broker: id }).data;
   const signedIn = useStore(session);
   const [asked, setAsked] = useState<Asked | null>(null);
   const row = query.data?.broker;

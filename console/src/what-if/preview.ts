@@ -51,6 +51,7 @@ export function preview({ cluster, events, streams }: Question): Preview {
   } = simulate(cluster, {
     events: parseEvents(JSON.stringify(events), 'the changes'),
     maxPasses: DEFAULT_MAX_PASSES,
+    omitZeros: true,
   });
   const last = phases.at(-1)!;
   const { waiting, unplaceable, unspread, conflicts } = last;

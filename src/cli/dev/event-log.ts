@@ -1,6 +1,6 @@
 import { painted } from '../framework/output/colour.ts';
 import { printableLines } from '../framework/output/output.ts';
-import { levelsText } from '../commands/placement/command.ts';
+import { levelsText } from '../commands/placement/levels-text.ts';
 import { loadText } from '../commands/placement/load-text.ts';
 import { countText, type Display, type Frame, type Setting } from './screen/frame.ts';
 import { busiestText } from './screen/load-bars.ts';

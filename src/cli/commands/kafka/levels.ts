@@ -12,6 +12,7 @@ import {
 import { bytesText } from '../../../platform/text/byte-sizes.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
+import { excerpt } from '../../framework/output/excerpt.ts';
 import { outputOption, table, type Column } from '../../framework/output/output.ts';
 import { print } from '../../framework/output/print.ts';
 import { pairLines } from '../placement/pair-text.ts';
@@ -66,14 +67,21 @@ function reportText(report: Report, wide: boolean): string {
   const { topics, brokers, leaderSpread, copySpread, leaderSpreadAfterFailure, loadRatio } = report;
   const hasColumns = wide || brokers.length <= MOST_SHOWN.brokers;
   const isMoving = report.notes.some(({ code }) => code === 'in_flight');
+  const worst = excerpt(topics, { noun: 'topic', wide });
+  const mean = brokers.reduce((sum, { leaders }) => sum + leaders, 0) / brokers.length;
+  const order = (a: BrokerReport, b: BrokerReport): number =>
+    Math.abs(b.leaders - mean) - Math.abs(a.leaders - mean);
+  const furthest = excerpt(brokers, { noun: 'broker', order, wide });
   return [
     ...(isMoving ? ['A reassignment is in flight. Copies and sizes are those at its end.'] : []),
     hasColumns
       ? 'preferred leaders/copies on each broker. A spread is the most minus the fewest.'
       : 'A spread is the most on one broker minus the fewest; -o wide shows each broker.',
-    table(topicColumns(report, hasColumns), topics),
+    table(topicColumns(report, hasColumns), worst.rows),
+    ...worst.rest,
     '',
-    table(brokerColumns(report), brokers),
+    table(brokerColumns(report), furthest.rows),
+    ...furthest.rest,
     '',
     ...rackLossLines(report).map((text) => `${text}\n`),
     `topics with uneven leaders: ${unevenText(report)}`,

@@ -2,6 +2,7 @@ import { loadText } from '../../../../placement/layout/index.ts';
 import type { BrokerSummary, Copies, Figures, Price, RackFigures, Summary } from '../../../kafka/index.ts';
 import { bytesText } from '../../../platform/text/byte-sizes.ts';
 import { counted } from '../../../platform/text/counted.ts';
+import { excerpt } from '../../framework/output/excerpt.ts';
 import { shellWord, table, type Column } from '../../framework/output/output.ts';
 import { noteLines } from './inputs.ts';
 import { rackLossLines, rackTradeLines } from './rack-text.ts';
@@ -88,9 +89,17 @@ export function summaryText(
     ],
     FIGURES.filter(([, key]) => figureOf(after, key) !== null),
   );
+  const change = (row: BrokerSummary): number =>
+    Math.abs(row.after.leaders - row.before.leaders) + Math.abs(row.after.copies - row.before.copies);
+  const { rows, rest } = excerpt(brokers, {
+    noun: 'broker',
+    order: (a, b) => change(b) - change(a),
+    wide: false,
+    whole: 'json',
+  });
   return [
     figures,
-    filledTable(BROKER_COLUMNS, brokers),
+    [filledTable(BROKER_COLUMNS, rows), ...rest].join('\n'),
     ...rackLossLines(summary, summary.rackLossesBefore),
     pricesText(summary),
     costLines(summary).join('\n'),

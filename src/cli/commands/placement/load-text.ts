@@ -1,8 +1,17 @@
 import { bytesText } from '../../../platform/text/byte-sizes.ts';
 import type { LoadedShard, LoadFigures } from '../../../views/index.ts';
-import { counted, resourceText, table, type Column } from '../../framework/output/output.ts';
+import { excerpt, MOST_COLUMNS } from '../../framework/output/excerpt.ts';
+import { resourceText, table, type Column } from '../../framework/output/output.ts';
+import { highestText } from './levels-text.ts';
 
-type Row = readonly [name: string, cell: (broker: LoadFigures['brokers'][number]) => string | null];
+type BrokerLoad = LoadFigures['brokers'][number];
+type Figure = readonly [name: string, cell: (broker: BrokerLoad) => string | null];
+
+interface ResourceLoad {
+  readonly key: string;
+  readonly byBroker: Readonly<Record<string, number>>;
+  readonly total: number;
+}
 
 const HOTTEST_COLUMNS: readonly Column<LoadedShard>[] = [
   { name: 'HOTTEST', cell: ({ shard }) => resourceText(shard) },
@@ -10,9 +19,6 @@ const HOTTEST_COLUMNS: readonly Column<LoadedShard>[] = [
   { name: 'LOAD', cell: ({ load }) => amountText(load) },
   { name: 'SIZE', cell: ({ sizeBytes }) => (sizeBytes === null ? null : bytesText(sizeBytes)) },
 ];
-
-/** The table has rows for as many resources as fit into this many cells, and for at least `rows`. */
-const ROOM = { cells: 10_000, rows: 10 };
 
 const PREFIXES = ['', 'k', 'M', 'G', 'T', 'P'];
 
@@ -23,58 +29,82 @@ export function amountText(load: number): string {
   return `${Number((rounded / 1_000 ** power).toPrecision(3))}${PREFIXES[power]}`;
 }
 
-/** Returns all resources in their order, or else the `most` with the highest load, the highest first. */
-function busiestResources(
-  resources: LoadFigures['resources'],
-  most: number,
-): [string, Readonly<Record<string, number>>][] {
-  const all = Object.entries(resources);
-  if (all.length <= most) return all;
-  const totals = new Map(all.map(([key, sums]) => [key, Object.values(sums).reduce((a, b) => a + b, 0)]));
-  return all.sort(([a], [b]) => totals.get(b)! - totals.get(a)!).slice(0, most);
-}
-
-/** Returns the load by resource and broker, how balanced it is, and the hottest shards. */
-export function loadText(figures: LoadFigures): string {
-  const { resources, brokers, hottest, tooHot } = figures;
-  if (hottest.length === 0)
-    return 'no shard has a load: it appears about two minutes after brokers begin to report traffic (docs/guides/load.md)';
-  const shown = busiestResources(resources, Math.max(ROOM.rows, Math.floor(ROOM.cells / brokers.length)));
-  const leftOut = Object.keys(resources).length - shown.length;
-  const rows: Row[] = [
-    ...shown.map(([key, sums]): Row => {
-      const byBroker = new Map(Object.entries(sums));
-      return [resourceText(key), ({ broker }) => amountText(byBroker.get(broker) ?? 0)];
-    }),
+/** Returns the figures that are shown for each broker. */
+function figuresOf(brokers: readonly BrokerLoad[]): Figure[] {
+  const figures: Figure[] = [
     ['total', ({ load }) => amountText(load)],
     ['bound', ({ bound }) => (bound === null ? null : amountText(bound))],
     ['ratio', ({ ratio }) => ratio?.toFixed(2) ?? null],
   ];
-  const shareText = ({ fairShare }: LoadFigures['brokers'][number]): string | null =>
+  const shareText = ({ fairShare }: BrokerLoad): string | null =>
     fairShare === null ? null : amountText(fairShare);
   if (brokers.some((row) => row.bound !== null && shareText(row) !== amountText(row.bound)))
-    rows.push(['fair share', shareText]);
+    figures.push(['fair share', shareText]);
   if (brokers.some(({ sizeBytes }) => sizeBytes > 0))
-    rows.push(['size', ({ sizeBytes }) => bytesText(sizeBytes)]);
-  const columns: Column<Row>[] = [
+    figures.push(['size', ({ sizeBytes }) => bytesText(sizeBytes)]);
+  return figures;
+}
+
+/** Returns a table with a column for each broker. */
+function grid(resources: readonly ResourceLoad[], brokers: readonly BrokerLoad[]): string {
+  const rows = resources.map(({ key, byBroker }): Figure => {
+    const loads = new Map(Object.entries(byBroker));
+    return [resourceText(key), ({ broker }) => amountText(loads.get(broker) ?? 0)];
+  });
+  const columns: Column<Figure>[] = [
     { name: 'LOAD', cell: ([name]) => name },
-    ...brokers.map((row) => ({ name: row.broker, cell: ([, cell]: Row) => cell(row) })),
+    ...brokers.map((row) => ({ name: row.broker, cell: ([, cell]: Figure) => cell(row) })),
   ];
+  return table(columns, [...rows, ...figuresOf(brokers)]);
+}
+
+function resourceList(resources: readonly ResourceLoad[], wide: boolean): string {
+  return table<ResourceLoad>(
+    [
+      { name: 'RESOURCE', cell: ({ key }) => resourceText(key) },
+      { name: 'LOAD', cell: ({ total }) => amountText(total) },
+      { name: 'LEADERS', cell: ({ byBroker }) => highestText(byBroker, wide, amountText) },
+    ],
+    resources,
+  );
+}
+
+function brokerList(brokers: readonly BrokerLoad[], wide: boolean): string[] {
+  const columns = figuresOf(brokers).map(([name, cell]) => ({ name: name.toUpperCase(), cell }));
+  const { rows, rest } = excerpt(brokers.toSorted(busiestFirst), { noun: 'broker', wide });
+  return [table<BrokerLoad>([{ name: 'BROKER', cell: ({ broker }) => broker }, ...columns], rows), ...rest];
+}
+
+function busiestFirst(a: BrokerLoad, b: BrokerLoad): number {
+  return Number(b.overloaded) - Number(a.overloaded) || (b.ratio ?? 0) - (a.ratio ?? 0);
+}
+
+/** Returns the load by resource and broker, how balanced it is, and the hottest shards. */
+export function loadText(figures: LoadFigures, wide = false): string {
+  const { brokers, hottest, tooHot } = figures;
+  if (hottest.length === 0)
+    return 'no shard has a load: it appears about two minutes after brokers begin to report traffic (docs/guides/load.md)';
+  const all = Object.entries(figures.resources).map(([key, byBroker]) => ({
+    key,
+    byBroker,
+    total: Object.values(byBroker).reduce((a, b) => a + b, 0),
+  }));
+  const { rows, rest } = excerpt(all, { noun: 'resource', order: (a, b) => b.total - a.total, wide });
+  const overloaded = excerpt(
+    brokers.filter((row) => row.overloaded),
+    { noun: 'overloaded broker', order: busiestFirst, wide },
+  );
   return [
-    table(columns, rows),
-    ...(leftOut > 0
-      ? [
-          `${counted(leftOut, 'resource')} with less load ${leftOut === 1 ? 'is' : 'are'} left out; -o json has all`,
-        ]
-      : []),
+    ...(brokers.length <= MOST_COLUMNS
+      ? [grid(rows, brokers), ...rest]
+      : [resourceList(rows, wide), ...rest, '', ...brokerList(brokers, wide)]),
     '',
     verdict(figures),
-    ...brokers
-      .filter(({ overloaded }) => overloaded)
-      .map(
-        ({ broker, load, fairShare }) =>
-          `${broker} is overloaded: it has ${(load / fairShare!).toFixed(2)} times its fair share`,
-      ),
+    ...overloaded.rows.map(
+      ({ broker, load, fairShare }) =>
+        `${broker} is overloaded: it has ${(load / fairShare!).toFixed(2)} times its fair share`,
+    ),
+    ...overloaded.rest,
     ...tooHot.map(
       ({ shard, load, share }) =>
         `${resourceText(shard)} is too hot for any placement: it has ${amountText(load)}, and a broker's share is ${amountText(share)}`,

@@ -18,8 +18,10 @@ import { MoveCount, worded } from '../../../views/index.ts';
 import { parseCount } from '../../framework/arguments.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { simulatedTable } from '../history/table.ts';
-import { counted, outputOption, table, type Column } from '../../framework/output/output.ts';
-import { levelsText } from './command.ts';
+import { counted, outputOption, table, type Column, type Format } from '../../framework/output/output.ts';
+import { isSmall, levelsText, rankedLevelsText } from './levels-text.ts';
+import { measureStanding } from './standing.ts';
+import { omitsZeros, omitZerosOption, type ZerosOptions } from './zeros.ts';
 import { findingsLines, layoutText, planText } from './plan-text.ts';
 import { CliExit } from '../../framework/run.ts';
 import { addConnectionOptions, resolveConnection } from '../../framework/connection.ts';
@@ -32,10 +34,14 @@ import { durationText } from '../../../views/duration.ts';
 /** The exit code of a simulation that still has moves to make after its last pass. */
 const NOT_SETTLED = 1;
 
-interface SimulateOptions {
+interface OfflineOptions extends ZerosOptions {
+  readonly fresh?: true;
+  readonly output: Format;
+}
+
+interface SimulateOptions extends OfflineOptions {
   readonly file?: string;
   readonly live?: true;
-  readonly fresh?: true;
   readonly history?: true;
   readonly events?: string;
   readonly maxPasses?: number;
@@ -47,15 +53,18 @@ export function definePlan(command: CliCommand, environment: CliEnvironment): vo
     .example('plan -f cluster.json')
     .requiredOption('-f, --file <path>', 'the cluster file; - is standard input')
     .option('--fresh', "make a new layout in place of the cluster's")
-    .addOption(outputOption())
-    .action(async (options: { file: string; fresh?: true }) => {
+    .addOption(omitZerosOption())
+    .addOption(outputOption('wide'))
+    .action(async (options: OfflineOptions & { file: string }) => {
       const cluster = await readClusterFile(environment, options.file, options);
-      const found = withProgress(environment, () => planFile(cluster));
+      const found = withProgress(environment, () =>
+        planFile(cluster, { omitZeros: omitsZeros(options.output, options) }),
+      );
       const count = new MoveCount();
       for (const move of found.moves) count.add(move);
       const objectiveParts = objectivePartsOf(found.layout);
       const data = { ...found, objectiveParts, totals: count.totals(), paused: cluster.policy.paused };
-      print(command, environment, { data, text: () => planText(data, true) });
+      print(command, environment, { data, text: (wide) => planText(data, wide, { hasReasons: true }) });
     });
 }
 
@@ -69,7 +78,8 @@ export function defineSimulate(command: CliCommand, environment: CliEnvironment)
     .option('--history', 'print what happens, when and why, as evenkeel history would')
     .option('--max-passes <n>', `the most passes after each event (${DEFAULT_MAX_PASSES})`, parseCount)
     .option('--fresh', "make a new layout in place of the cluster's")
-    .addOption(outputOption())
+    .addOption(omitZerosOption())
+    .addOption(outputOption('wide'))
     .action(async (options: SimulateOptions) => {
       if (options.file === undefined && options.live !== true) {
         command.error('error: give a cluster file with -f, or start from a running cluster with --live');
@@ -91,12 +101,17 @@ async function runSimulate(
   const events = path === undefined ? [] : await readEvents(environment, path, file);
   const recorded = options.history && (await import('../../../apply/index.ts')).simulatedHistory(file);
   const simulation = tellRefusal(sourceOf(path ?? ''), () =>
-    simulate(file, { events, maxPasses, observer: recorded?.observer }),
+    simulate(file, {
+      events,
+      maxPasses,
+      observer: recorded?.observer,
+      omitZeros: omitsZeros(options.output, options),
+    }),
   );
   const history = recorded?.rows.map(worded);
   print(command, environment, {
     data: { ...simulation, ...(history && { history }) },
-    text: () => (history ? simulatedTable(history) : simulationText(simulation, events)),
+    text: (wide) => (history ? simulatedTable(history) : simulationText(simulation, events, wide)),
   });
   if (simulation.settled) return;
   environment.note(`moves remain after ${maxPasses} passes; raise --max-passes\n`);
@@ -151,8 +166,8 @@ const STEP_COLUMNS: readonly Column<WhatIfStep>[] = [
   { name: 'COPIES', cell: ({ copies }) => copies },
 ];
 
-function simulationText(simulation: Simulation, events: readonly WhatIfEvent[]): string {
-  const phases = simulation.phases.map((phase, i) => phaseText(phase, events[i - 1]));
+function simulationText(simulation: Simulation, events: readonly WhatIfEvent[], wide: boolean): string {
+  const phases = simulation.phases.map((phase, i) => phaseText(phase, events[i - 1], wide));
   const end = simulation.settled ? 'converged' : 'not converged';
   const total = `in all: ${end} after ${counted(simulation.passes, 'pass', 'passes')}`;
   const outages = (simulation.outages ?? []).map((outage) => `warning: ${outageText(outage, durationText)}`);
@@ -160,7 +175,7 @@ function simulationText(simulation: Simulation, events: readonly WhatIfEvent[]):
   return [...phases, summary].filter(Boolean).join('\n\n');
 }
 
-function phaseText(phase: Phase, event: WhatIfEvent | undefined): string {
+function phaseText(phase: Phase, event: WhatIfEvent | undefined, wide: boolean): string {
   const leaderMoves = phase.moves.filter(({ role }) => role === 'leader').length;
   return [
     event === undefined ? 'start' : `event ${JSON.stringify(event.source)}`,
@@ -168,7 +183,9 @@ function phaseText(phase: Phase, event: WhatIfEvent | undefined): string {
     phase.steps.length === 0 ? 'nothing is written' : table(STEP_COLUMNS, phase.steps),
     ...findingsLines(phase),
     '',
-    levelsText(phase.levels),
+    isSmall(phase.levels)
+      ? levelsText(phase.levels)
+      : rankedLevelsText(phase.levels, measureStanding(phase.cluster), wide),
     `leader moves: ${leaderMoves} (fewest possible: ${phase.minimumLeaderMoves ?? 'unknown'}), copy moves: ${phase.moves.length - leaderMoves}, promotions: ${phase.steps.filter(({ step }) => step === 'promote').length}`,
     `${phase.settled ? 'converged' : 'not converged'} after ${counted(phase.passes, 'pass', 'passes')}, at ${durationText(phase.virtualMs)}`,
   ].join('\n');

@@ -13,6 +13,7 @@ import { causesText } from '../../../views/causes.ts';
 import { durationText } from '../../../views/duration.ts';
 import { postponementText, type Postponed } from '../../../views/postponement.ts';
 import type { MoveTotals } from '../../../views/index.ts';
+import { excerpt } from '../../framework/output/excerpt.ts';
 import { counted, table, type Column } from '../../framework/output/output.ts';
 import { bytesTables, priceLines } from './price-text.ts';
 
@@ -128,7 +129,10 @@ export function laterLines(later: readonly DueRow[]): string[] {
   return later.map(({ inMs, detail }) => `due in ${durationText(inMs)}: ${detail}`);
 }
 
-/** Returns a plan for people: the layout, every move to come, their totals, the next pass, what waits, and what is due. */
+/**
+ * Returns a plan for people: the layout, every move to come, their totals, the next pass, what waits, and what is due.
+ * With `hasReasons`, each move has its runner-up and the details of its rule.
+ */
 export function planText(
   plan: Plan & {
     readonly totals: MoveTotals;
@@ -136,6 +140,7 @@ export function planText(
     readonly later: readonly DueRow[];
   } & NextLayout,
   wide: boolean,
+  { hasReasons = wide } = {},
 ): string {
   const { layout, pending, moves, steps, totals, paused } = plan;
   const current = currentLayoutLines(plan);
@@ -155,14 +160,14 @@ export function planText(
     copiesOut: 'COPIES OUT',
   };
   const tables = [
-    table(MOVE_COLUMNS, moves, wide),
-    totalsTable('REASON', totals.byReason, moved),
-    totalsTable('RESOURCE', totals.byResource, moved),
-    totalsTable('BROKER', totals.byBroker, flow),
-    ...bytesTables(plan.levels),
+    table(MOVE_COLUMNS, moves, hasReasons),
+    totalsTable('REASON', totals.byReason, moved, wide),
+    totalsTable('RESOURCE', totals.byResource, moved, wide),
+    totalsTable('BROKER', totals.byBroker, flow, wide),
+    ...bytesTables(plan.levels, wide),
   ];
   const tail = [
-    steps.length === 0 ? 'the next pass writes nothing' : table(STEP_COLUMNS, steps, wide),
+    steps.length === 0 ? 'the next pass writes nothing' : table(STEP_COLUMNS, steps, hasReasons),
     ...findingsLines(plan),
     ...laterLines(plan.later),
     ...minimumLines(plan),
@@ -191,12 +196,19 @@ type Counts = Readonly<Record<string, number>>;
 
 function totalsTable(
   title: string,
-  rows: Readonly<Record<string, Counts>>,
+  totals: Readonly<Record<string, Counts>>,
   names: Readonly<Record<string, string>>,
+  wide: boolean,
 ): string {
   const columns = Object.entries(names).map(([key, name]): Column<[string, Counts]> => ({
     name,
     cell: ([, row]) => row[key] ?? 0,
   }));
-  return table([{ name: title, cell: ([key]) => key }, ...columns], Object.entries(rows));
+  const sum = (row: Counts): number => Object.keys(names).reduce((all, key) => all + (row[key] ?? 0), 0);
+  const { rows, rest } = excerpt(Object.entries(totals), {
+    noun: title.toLowerCase(),
+    order: ([, a], [, b]) => sum(b) - sum(a),
+    wide,
+  });
+  return [table([{ name: title, cell: ([key]) => key }, ...columns], rows), ...rest].join('\n');
 }

@@ -1,6 +1,7 @@
 import type { Cost, Evenness, Gain, LayoutHeader, Levels } from '../../../../placement/model/index.ts';
 import { COPY_CAUSES } from '../../../../placement/model/layout/price.ts';
 import { bytesText } from '../../../platform/text/byte-sizes.ts';
+import { excerpt } from '../../framework/output/excerpt.ts';
 import { counted, table } from '../../framework/output/output.ts';
 
 const FIGURES: readonly (readonly [figure: keyof Evenness, name: string])[] = [
@@ -47,12 +48,18 @@ function gainText(gain: Gain): string {
 }
 
 /** Returns the bytes on each broker before and after the moves of a plan, or nothing if they are not known. */
-export function bytesTables({ bytesTotal: now, bytesAfterMoves: after }: Levels): string[] {
+export function bytesTables({ bytesTotal: now, bytesAfterMoves: after }: Levels, wide: boolean): string[] {
   if (now === undefined || after === undefined) return [];
   const columns = [
     { name: 'BROKER', cell: (id: string) => id },
     { name: 'SIZE NOW', cell: (id: string) => bytesText(now[id] ?? 0) },
     { name: 'SIZE AFTER', cell: (id: string) => bytesText(after[id] ?? 0) },
   ];
-  return [table(columns, Object.keys(after))];
+  const change = (id: string): number => Math.abs((after[id] ?? 0) - (now[id] ?? 0));
+  const { rows, rest } = excerpt(Object.keys(after), {
+    noun: 'broker',
+    order: (a, b) => change(b) - change(a),
+    wide,
+  });
+  return [[table(columns, rows), ...rest].join('\n')];
 }

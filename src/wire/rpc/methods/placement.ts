@@ -1,5 +1,10 @@
 import * as z from 'zod';
-import { OBJECTIVE_PARTS, objectivePartsOf, type Policy } from '../../../../placement/model/index.ts';
+import {
+  OBJECTIVE_PARTS,
+  objectivePartsOf,
+  type Levels,
+  type Policy,
+} from '../../../../placement/model/index.ts';
 import { changedPolicy, commandProblem, requirementOf, versionRefusal } from '../../../command/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { addZeros, dropZeros } from '../../../node/index.ts';
@@ -17,6 +22,7 @@ import {
 import {
   causesSchema,
   counterSchema,
+  idSchema,
   layoutSchema,
   policySchema,
   resourceKeySchema,
@@ -101,6 +107,21 @@ const levelsAnswer = {
   ...zoneFields,
 };
 
+const omitZerosSchema = z
+  .boolean()
+  .default(false)
+  .describe('in `leaders`, leave out the brokers that lead none of a resource');
+const omitLeadersSchema = z
+  .boolean()
+  .default(false)
+  .describe('leave `leaders` empty, for a much shorter answer');
+
+/** Returns one broker's column of a sparse table by resource and broker. */
+function columnOf(table: Levels['leaders'], broker: string): Levels['leaders'] {
+  const rows = Object.entries(table).filter(([, row]) => Object.hasOwn(row, broker));
+  return Object.fromEntries(rows.map(([key, row]) => [key, { [broker]: row[broker]! }]));
+}
+
 const levels = defineRead({
   role: 'view',
   name: 'placement.levels',
@@ -108,24 +129,32 @@ const levels = defineRead({
     'Returns the leaderships and copies of each broker, per resource and in total, and how far apart brokers are',
   params: {
     by: z.enum(['count', 'load']).default('count').describe('`load` adds the field `load`'),
-    omitZeros: z
-      .boolean()
-      .default(false)
-      .describe('in `leaders`, leave out the brokers that lead none of a resource'),
+    omitZeros: omitZerosSchema,
+    omitLeaders: omitLeadersSchema,
+    broker: idSchema
+      .optional()
+      .describe('`leaders` and `load.resources` have only this broker, and only the resources that it leads'),
   },
   answer: {
     ...levelsAnswer,
     load: loadSchema.optional().describe('the smoothed load of brokers and shards'),
   },
   http: { verb: 'GET', path: '/placement/levels' },
-  async handler({ node: { state }, clock, admitLarge }, { by, omitZeros }) {
+  async handler({ node: { state }, clock, admitLarge }, { by, omitZeros, omitLeaders, broker }) {
     await admitLarge();
     const { revision } = state;
     const [counts, load] = await Promise.all([
       countLevels(state, clock),
       by === 'load' ? sumShardLoad(state, clock) : null,
     ]);
-    return { revision, ...(omitZeros ? counts : await addZeros(counts, clock)), ...(load && { load }) };
+    const asked = (table: Levels['leaders']): Levels['leaders'] =>
+      broker === undefined ? table : columnOf(table, broker);
+    const sparse = { ...counts, leaders: omitLeaders ? {} : asked(counts.leaders) };
+    return {
+      revision,
+      ...(omitZeros || broker !== undefined ? sparse : await addZeros(sparse, clock)),
+      ...(load && { load: { ...load, resources: asked(load.resources) } }),
+    };
   },
 });
 
@@ -160,11 +189,12 @@ const replication = defineRead({
     'Returns for each resource the copies wanted, present and in sync, shards without leader or copies, and leaderships by broker',
   params: {
     resource: resourceKeySchema.optional().describe('only this resource, such as `orders` or `cache:kv`'),
-    omitLeaders: z.boolean().default(false).describe('leave `leaders` empty, for a much shorter answer'),
+    omitZeros: omitZerosSchema,
+    omitLeaders: omitLeadersSchema,
   },
   answer: { items: z.array(replicationRow).describe('sorted by resource') },
   http: { verb: 'GET', path: '/placement/replication' },
-  async handler(context, { resource, omitLeaders }) {
+  async handler(context, { resource, omitZeros, omitLeaders }) {
     const {
       node: { state },
       clock,
@@ -190,7 +220,9 @@ const replication = defineRead({
     // A caller who is limited to some resources must not learn of the other brokers.
     const led = Object.fromEntries(wanted.map((row) => [row.resource, levels?.leaders[row.resource] ?? {}]));
     const shown =
-      levels === null || scope.isLimited ? led : (await addZeros({ ...levels, leaders: led }, clock)).leaders;
+      levels === null || omitZeros || scope.isLimited
+        ? led
+        : (await addZeros({ ...levels, leaders: led }, clock)).leaders;
     const rules = new Map(ruled.map((row) => [row.resource, row]));
     return {
       revision,

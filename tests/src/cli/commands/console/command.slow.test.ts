@@ -106,6 +106,17 @@ it('omitZeros leaves out the brokers that lead none of a resource, and nothing e
   });
 });
 
+it('placement.levels leaves out all leaders, or those of the other brokers', async () => {
+  const { client } = await show('piled.json');
+  const all = await client.call('placement.levels');
+  expect(await client.call('placement.levels', { omitLeaders: true })).toEqual({ ...all, leaders: {} });
+  expect(await client.call('placement.levels', { broker: 'b3' })).toEqual({
+    ...all,
+    leaders: { 'stream:s': { b3: 1 } },
+  });
+  expect(await client.call('placement.levels', { broker: 'b2' })).toEqual({ ...all, leaders: {} });
+});
+
 it('a shard of a file is explained', async () => {
   const { client } = await show('lopsided.json');
   const { shard } = (await client.call('placement.plan')).moves[0]!;

@@ -18,7 +18,10 @@ it.each([
   ['placement levels --by load', SPARSE],
   ['placement plan -o json', DENSE],
   ['placement levels --by load -o json', DENSE],
-  ['placement levels', DENSE],
+  ['placement levels', SPARSE],
+  ['placement levels -o json', DENSE],
+  ['placement levels -o json --omit-zeros', SPARSE],
+  ['placement plan -o yaml --omit-zeros', SPARSE],
 ])('%s gets counts of zero only if it prints them', async (line, expected) => {
   const call = vi.spyOn(AdminClient.prototype, 'call');
   expect((await world.cli(line)).code).toBe(0);
@@ -32,4 +35,13 @@ it('placement levels --by load asks again if the node does not know omitZeros', 
   const call = vi.spyOn(AdminClient.prototype, 'call').mockRejectedValueOnce(refusal);
   expect((await world.cli('placement levels --by load')).code).toBe(0);
   expect(call.mock.calls[1]).toEqual(['placement.levels', { by: 'load' }]);
+});
+
+it.each([
+  ['', DENSE],
+  [' --omit-zeros', SPARSE],
+])('placement replication -o json%s has the counts that were asked for', async (flag, expected) => {
+  const { out } = await world.cli(`placement replication -o json${flag}`);
+  const { items } = JSON.parse(out) as { items: { resource: string; leaders: object }[] };
+  expect(items.find(({ resource }) => resource === 'cache:kv')?.leaders).toEqual(expected['cache:kv']);
 });

@@ -1,0 +1,45 @@
+// The counts alone do not say what is unbalanced: a service rightly leaves all brokers but its own workers empty.
+import { ShareTable, type ShareRow } from '../../../../placement/layout/index.ts';
+import type { ClusterFile } from '../../../../placement/model/index.ts';
+import type { AdminClient } from '../../../client/index.ts';
+import { MOST_ROWS } from '../../framework/output/excerpt.ts';
+
+/** The most rows that `placement.shares` returns. */
+const MOST_RANKED = 200;
+
+/** How the leaderships of a cluster stand against their shares. */
+export interface Standing {
+  /** How many resources are unbalanced. */
+  readonly unbalanced: number;
+  /** For the worst of those, how many leaderships must move. */
+  readonly distances: ReadonlyMap<string, number>;
+  /** The fewest and the most leaderships that each broker should have. */
+  readonly shares: ReadonlyMap<string, { readonly floor: number; readonly ceiling: number | null }>;
+}
+
+export async function readStanding(client: AdminClient, wide: boolean): Promise<Standing> {
+  const answer = await client.call('placement.shares', { limit: wide ? MOST_RANKED : MOST_ROWS });
+  return {
+    unbalanced: answer.outOfLevel,
+    distances: distancesOf(answer.items),
+    shares: sharesOf(answer.brokers, answer.total),
+  };
+}
+
+export function measureStanding(file: ClusterFile): Standing {
+  const table = new ShareTable(file);
+  for (const row of file.assignments) table.add(row);
+  const distances = distancesOf(
+    table.resources.map((resource) => ({ resource, distance: table.distance('leaders', resource) })),
+  );
+  const ids = table.brokers.map(({ id }) => id);
+  return { unbalanced: distances.size, distances, shares: sharesOf(ids, table.row('leaders', null)) };
+}
+
+function distancesOf(rows: readonly { resource: string; distance: number }[]): Standing['distances'] {
+  return new Map(rows.filter(({ distance }) => distance > 0).map((row) => [row.resource, row.distance]));
+}
+
+function sharesOf(ids: readonly string[], { floors, ceilings }: ShareRow): Standing['shares'] {
+  return new Map(ids.map((id, b) => [id, { floor: floors[b] ?? 0, ceiling: ceilings[b] ?? null }]));
+}
