@@ -20,7 +20,7 @@ import type { CliEnvironment } from '../../framework/environment.ts';
 import { simulatedTable } from '../history/table.ts';
 import { counted, outputOption, table, type Column, type Format } from '../../framework/output/output.ts';
 import { isSmall, levelsText, rankedLevelsText } from './levels-text.ts';
-import { measureStanding } from './standing.ts';
+import { measureStanding } from './file-standing.ts';
 import { omitsZeros, omitZerosOption, type ZerosOptions } from './zeros.ts';
 import { findingsLines, layoutText, planText } from './plan-text.ts';
 import { CliExit } from '../../framework/run.ts';

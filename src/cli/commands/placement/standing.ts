@@ -1,6 +1,5 @@
 // The counts alone do not say what is unbalanced: a service rightly leaves all brokers but its own workers empty.
-import { ShareTable, type ShareRow } from '../../../../placement/layout/index.ts';
-import type { ClusterFile } from '../../../../placement/model/index.ts';
+import type { ShareRow } from '../../../../placement/layout/index.ts';
 import type { AdminClient } from '../../../client/index.ts';
 import { MOST_ROWS } from '../../framework/output/excerpt.ts';
 
@@ -26,20 +25,10 @@ export async function readStanding(client: AdminClient, wide: boolean): Promise<
   };
 }
 
-export function measureStanding(file: ClusterFile): Standing {
-  const table = new ShareTable(file);
-  for (const row of file.assignments) table.add(row);
-  const distances = distancesOf(
-    table.resources.map((resource) => ({ resource, distance: table.distance('leaders', resource) })),
-  );
-  const ids = table.brokers.map(({ id }) => id);
-  return { unbalanced: distances.size, distances, shares: sharesOf(ids, table.row('leaders', null)) };
-}
-
-function distancesOf(rows: readonly { resource: string; distance: number }[]): Standing['distances'] {
+export function distancesOf(rows: readonly { resource: string; distance: number }[]): Standing['distances'] {
   return new Map(rows.filter(({ distance }) => distance > 0).map((row) => [row.resource, row.distance]));
 }
 
-function sharesOf(ids: readonly string[], { floors, ceilings }: ShareRow): Standing['shares'] {
+export function sharesOf(ids: readonly string[], { floors, ceilings }: ShareRow): Standing['shares'] {
   return new Map(ids.map((id, b) => [id, { floor: floors[b] ?? 0, ceiling: ceilings[b] ?? null }]));
 }
