@@ -1,4 +1,3 @@
-import { rowWithZeros } from '../../../../placement/layout/report/leader-rows.ts';
 import type { LeftOut, Levels, Spreads } from '../../../../placement/model/index.ts';
 import { bytesText } from '../../../platform/text/byte-sizes.ts';
 import { excerpt, firstOf, MOST_COLUMNS, MOST_ROWS } from '../../framework/output/excerpt.ts';
@@ -39,7 +38,8 @@ export function isSmall({ leaders, leadersTotal }: Levels): boolean {
 /** Returns a line for each resource, the table of all counts, and how far apart brokers are. */
 export function levelsText(levels: Levels): string {
   const rows = Object.entries(levels.leaders);
-  const lines = rows.map(([key, counts]) => balanceLine(key, rowWithZeros(levels, counts)));
+  const zeros = Object.fromEntries(Object.keys(levels.leadersTotal).map((id) => [id, 0]));
+  const lines = rows.map(([key, counts]) => balanceLine(key, { ...zeros, ...counts }));
   return [...lines, '', grid(levels, rows), ...summaryLines(levels, true)].join('\n');
 }
 
