@@ -58,7 +58,6 @@ export function readsWithoutCase(): string[] {
 
 const brokers: Call = ['broker.list'];
 const status: Call = ['placement.status'];
-const loads: Call = ['placement.levels', { by: 'load' }];
 const shares = (limit: number, by = 'leaders'): Call => ['placement.shares', { by, limit }];
 
 /** What each page of the console reads when it opens. The calls are in `console/src/pages/`. */
@@ -79,8 +78,12 @@ export const PAGES: Readonly<Record<string, readonly Call[]>> = {
     ['placement.shares', { resource: '$resource', by: 'copies' }],
     ['shard.list', { resource: '$resource', affected: true }],
   ],
-  brokers: [brokers, shares(0), shares(0, 'copies'), loads],
-  broker: [['broker.show', { id: '$broker' }], ['broker.canStop', { id: '$broker' }], loads],
+  brokers: [brokers, shares(0), shares(0, 'copies'), ['placement.levels', { by: 'load', omitLeaders: true }]],
+  broker: [
+    ['broker.show', { id: '$broker' }],
+    ['broker.canStop', { id: '$broker' }],
+    ['placement.levels', { by: 'load', broker: '$broker' }],
+  ],
   shards: [
     ['shard.list', { withProblems: true, limit: 100 }],
     ['shard.list', { withProblems: true, limit: 100, unhealthy: true }],

@@ -19,10 +19,23 @@ export interface JsonText {
   readonly bytes: number;
 }
 
+/** Stands for a value that is made only when it is written, so that many large ones are never in memory together. */
+export function madeLater<T>(make: () => T): T {
+  return new Later(make) as T;
+}
+
+class Later {
+  readonly toJSON: () => unknown;
+
+  constructor(make: () => unknown) {
+    this.toJSON = make;
+  }
+}
+
 /**
  * Does what `JSON.stringify` does, for values as large as the whole cluster: returns the text in pieces and
  * spreads the work over several turns. A short value takes no turn.
- * @param value plain data without `toJSON`; must not change until the promise resolves
+ * @param value plain data, with no `toJSON` but that of `madeLater`; must not change until the promise resolves
  * @throws EvenkeelError `limit_exceeded` as soon as the text exceeds `maxBytes`
  */
 export async function jsonInSlices(value: unknown, clock: Clock, maxBytes: number): Promise<JsonText> {
@@ -56,7 +69,8 @@ function* gathered(parts: Iterable<string>): Generator<string, void, void> {
 }
 
 function* pieces(value: unknown): Generator<string, void, void> {
-  if (isSmall(value)) yield stringified(value);
+  if (value instanceof Later) yield* pieces(value.toJSON());
+  else if (isSmall(value)) yield stringified(value);
   else if (Array.isArray(value)) yield* list(value);
   else yield* map(value as Readonly<Record<string, unknown>>);
 }
@@ -122,6 +136,7 @@ export function hasAtMostNodes(value: unknown, most: number): boolean {
 /** Counts the nodes of a value. Stops soon after `most`. */
 function nodes(value: unknown, most: number): number {
   if (typeof value !== 'object' || value === null) return 1;
+  if (value instanceof Later) return Infinity;
   // `for in` would first list all indices of a long array.
   if (Array.isArray(value) && value.length > most) return value.length;
   let count = 1;

@@ -1,14 +1,11 @@
 // This is apart from standing.ts, so that the commands for a running cluster do not load the solver.
-import { ShareTable } from '../../../../placement/layout/index.ts';
+import { finish, ShareTable } from '../../../../placement/layout/index.ts';
 import type { ClusterFile } from '../../../../placement/model/index.ts';
 import { distancesOf, sharesOf, type Standing } from './standing.ts';
 
 export function measureStanding(file: ClusterFile): Standing {
-  const table = new ShareTable(file);
-  for (const row of file.assignments) table.add(row);
-  const distances = distancesOf(
-    table.resources.map((resource) => ({ resource, distance: table.distance('leaders', resource) })),
-  );
+  const table = ShareTable.of(file);
+  const distances = distancesOf(finish(table.distances('leaders')));
   const ids = table.brokers.map(({ id }) => id);
   return { unbalanced: distances.size, distances, shares: sharesOf(ids, table.row('leaders', null)) };
 }

@@ -7,7 +7,7 @@ import {
 } from '../../../../placement/model/index.ts';
 import { changedPolicy, commandProblem, requirementOf, versionRefusal } from '../../../command/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
-import { addZeros, dropZeros } from '../../../node/index.ts';
+import { addZerosLater, dropZeros } from '../../../node/index.ts';
 import {
   countBelowMinInSync,
   countCauses,
@@ -152,7 +152,7 @@ const levels = defineRead({
     const sparse = { ...counts, leaders: omitLeaders ? {} : asked(counts.leaders) };
     return {
       revision,
-      ...(omitZeros || broker !== undefined ? sparse : await addZeros(sparse, clock)),
+      ...(omitZeros || broker !== undefined ? sparse : await addZerosLater(sparse, clock)),
       ...(load && { load: { ...load, resources: asked(load.resources) } }),
     };
   },
@@ -222,7 +222,7 @@ const replication = defineRead({
     const shown =
       levels === null || omitZeros || scope.isLimited
         ? led
-        : (await addZeros({ ...levels, leaders: led }, clock)).leaders;
+        : (await addZerosLater({ ...levels, leaders: led }, clock)).leaders;
     const rules = new Map(ruled.map((row) => [row.resource, row]));
     return {
       revision,
@@ -297,13 +297,13 @@ const plan = defineRead({
   http: { verb: 'GET', path: '/placement/plan' },
   async handler(context, { omitZeros }) {
     await context.admitLarge();
-    const plan = await context.askLeader('placement.plan', { omitZeros });
+    const plan = await context.askLeader('placement.plan', { omitZeros: true });
     const count = new MoveCount();
     await inSlices(plan.moves, context.clock, (move) => count.add(move));
     return {
       ...plan,
-      // A Raft leader of 0.10.0 sends the zeros all the same.
-      ...(omitZeros && { levels: await dropZeros(plan.levels, context.clock) }),
+      // A Raft leader of 0.10.0 sends zeros, and a newer one does not.
+      levels: await (omitZeros ? dropZeros : addZerosLater)(plan.levels, context.clock),
       objectiveParts: objectivePartsOf(plan.layout),
       later: await dueLater(context),
       totals: count.totals(),

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { jsonInSlices } from '../../../../src/platform/encoding/json-in-slices.ts';
+import { jsonInSlices, madeLater } from '../../../../src/platform/encoding/json-in-slices.ts';
 import { EvenkeelError } from '../../../../src/errors.ts';
 import { MAX_ANSWER_BYTES } from '../../../../src/wire/rpc/limits/answer-memory.ts';
 import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
@@ -57,4 +57,16 @@ test('jsonInSlices stops at its limit, counted in bytes of UTF-8', async () => {
   const clock = new VirtualClock();
   expect(await jsonInSlices({ a: 'é' }, clock, 10)).toEqual({ pieces: ['{"a":"é"}'], bytes: 10 });
   await expect(jsonInSlices({ a: 'é' }, clock, 9)).rejects.toThrow(EvenkeelError);
+});
+
+test('a value that is made later is made once, and in its own turn', async () => {
+  const clock = new VirtualClock();
+  const row = Array.from({ length: 50_000 }, (_, i) => i);
+  let made = 0;
+  const later = () => madeLater(() => (made++, row));
+  const text = jsonInSlices({ rows: { a: later(), b: later() }, list: [later(), 1] }, clock, 2 ** 30);
+  expect(made).toBe(1);
+  await clock.run();
+  expect((await text).pieces.join('')).toBe(JSON.stringify({ rows: { a: row, b: row }, list: [row, 1] }));
+  expect(made).toBe(3);
 });
