@@ -65,6 +65,22 @@ function containment(h: Harness, n: number): Command[] {
   ];
 }
 
+/** Adds a stream on two new brokers. Returns commands by which its follower speaks for its copy. */
+function copyStates(h: Harness): Command[] {
+  h.ok({ type: 'raiseVersion', to: Math.max(versionOf('copyAddresses'), versionOf('failedCopies')) });
+  h.register('own1');
+  const { incarnation } = h.register('own2');
+  h.create('own', { shards: 1, replicationFactor: 2 });
+  const shard = 'stream:own/0';
+  h.place({ shard, next: decided(['own1', 'own2']) });
+  const { generation } = h.state.assignments.get(shard)!;
+  const from = { broker: 'own2', incarnation };
+  return [
+    { type: 'setCopyAddresses', ...from, shards: [{ shard, address: 'own2:6379' }] },
+    { type: 'markCopies', ...from, shards: [{ shard, generation, error: 'a "test"' }] },
+  ];
+}
+
 /** Only a restored cluster takes these. tests/src/backup reads its snapshots. */
 const AFTER_A_RESTORE = ['takeInventory', 'resumeShards'];
 
@@ -106,6 +122,10 @@ describe('after random commands the state', () => {
           { type: 'widenEpochs' },
           { type: 'noteStall', broker: 'w1', stalledMs: draw() },
         ] as const) {
+          h.ok(command);
+          accepted.add(command.type);
+        }
+        for (const command of copyStates(h)) {
           h.ok(command);
           accepted.add(command.type);
         }
