@@ -54,7 +54,7 @@ export function planCluster(
 }
 
 /** For each cluster, a planner that knows the findings of the stored layout. */
-const readers = new WeakMap<Cluster, Planner>();
+const readers = new WeakMap<Cluster, { readonly layoutId: number | undefined; readonly planner: Planner }>();
 
 /**
  * Like `plan`, for a cluster that is read again and again. While no event is pending, only the first reading
@@ -62,13 +62,17 @@ const readers = new WeakMap<Cluster, Planner>();
  */
 export function planAgain(cluster: Cluster, nowMs: number, reports: Reports): Plan {
   const isSettled = cluster.facts.events.length === 0;
-  const planner = (isSettled ? readers.get(cluster) : undefined) ?? new Planner(cluster);
+  const layoutId = cluster.facts.layout?.id;
+  const known = readers.get(cluster);
+  // A planner that has missed the events behind a layout cannot tell what they have changed.
+  const planner =
+    isSettled && known !== undefined && known.layoutId === layoutId ? known.planner : new Planner(cluster);
   readers.delete(cluster);
   const pass = new Pass(cluster, nowMs, reports);
   planner.forgetReasons();
   const run = planner.run(pass);
   // Nobody writes a layout that this planner decides, so it would then be ahead of the rows.
-  if (isSettled && run.result.decided === null) readers.set(cluster, planner);
+  if (isSettled && run.result.decided === null) readers.set(cluster, { layoutId, planner });
   return describe(pass, run, cluster.snapshotAt(nowMs), measureLevels);
 }
 

@@ -1,4 +1,5 @@
-import { entryOf } from '../../placement/model/index.ts';
+import { compareShards, entryOf } from '../../placement/model/index.ts';
+import { mapInSlices } from '../platform/slices.ts';
 import { perRevision } from './per-revision.ts';
 import { runningCount } from './running-count.ts';
 
@@ -8,7 +9,7 @@ export interface Load {
   leaders: number;
   copies: number;
   outOfSync: number;
-  /** How many shards the broker leads without another in-sync copy, and a few of them. */
+  /** How many shards the broker leads without another in-sync copy, and the first few of them. */
   readonly ledAlone: { count: number; readonly shards: string[] };
 }
 
@@ -16,9 +17,13 @@ export function emptyLoad(): Load {
   return { leaders: 0, copies: 0, outOfSync: 0, ledAlone: { count: 0, shards: [] } };
 }
 
-type Kept = Omit<Load, 'ledAlone'> & { readonly ledAlone: Set<string> };
+interface Kept extends Omit<Load, 'ledAlone'> {
+  readonly ledAlone: Set<string>;
+  /** The first few of `ledAlone`, or `null` if that has changed since they were found. */
+  first: string[] | null;
+}
 
-const newKept = (): Kept => ({ leaders: 0, copies: 0, outOfSync: 0, ledAlone: new Set() });
+const newKept = (): Kept => ({ leaders: 0, copies: 0, outOfSync: 0, ledAlone: new Set(), first: null });
 
 const running = runningCount(() => {
   const byBroker = new Map<string, Kept>();
@@ -32,7 +37,9 @@ const running = runningCount(() => {
         if (inSync.length < replicas.length && !inSync.includes(broker)) load.outOfSync += by;
         if (broker !== leader) continue;
         load.leaders += by;
-        if (inSync.every((id) => id === leader)) load.ledAlone[by > 0 ? 'add' : 'delete'](shard);
+        if (inSync.some((id) => id !== leader)) continue;
+        load.ledAlone[by > 0 ? 'add' : 'delete'](shard);
+        load.first = null;
       }
     },
   };
@@ -43,12 +50,23 @@ const running = runningCount(() => {
  * finished.
  */
 export const countLoads = perRevision((state, clock): Promise<ReadonlyMap<string, Load>> =>
-  running(state, clock, ({ byBroker }, { brokers }) => {
-    const loadOf = ({ ledAlone, ...counts }: Kept): Load => {
-      const shards = [];
-      for (const shard of ledAlone) if (shards.push(shard) === MAX_NAMED) break;
-      return { ...counts, ledAlone: { count: ledAlone.size, shards } };
-    };
-    return new Map(Array.from(brokers.keys(), (id) => [id, loadOf(byBroker.get(id) ?? newKept())]));
+  running(state, clock, async ({ byBroker }, { brokers }) => {
+    const loads = await mapInSlices([...brokers.keys()], clock, (id): [string, Load] => {
+      const kept = byBroker.get(id) ?? newKept();
+      const { leaders, copies, outOfSync, ledAlone } = kept;
+      const shards = (kept.first ??= firstOf(ledAlone));
+      return [id, { leaders, copies, outOfSync, ledAlone: { count: ledAlone.size, shards } }];
+    });
+    return new Map(loads);
   }),
 );
+
+function firstOf(shards: Iterable<string>): string[] {
+  const first: string[] = [];
+  for (const shard of shards) {
+    if (first.length === MAX_NAMED && compareShards(shard, first[MAX_NAMED - 1]!) > 0) continue;
+    first.push(shard);
+    first.sort(compareShards).splice(MAX_NAMED);
+  }
+  return first;
+}

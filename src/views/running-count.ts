@@ -1,6 +1,6 @@
 // Keeps counts of the shards up to date by counting only what has changed since they were last read.
 import { Pools } from '../../placement/layout/index.ts';
-import { splitShard } from '../../placement/model/index.ts';
+import { compareShards, splitShard } from '../../placement/model/index.ts';
 import type { Clock } from '../platform/clock.ts';
 import { inSlices, stepsInSlices } from '../platform/slices.ts';
 import type { AssignmentRow, BrokerRow, ResourceRow, StateView } from '../state/index.ts';
@@ -33,6 +33,8 @@ export type RunningCount<Kept> = <T>(
   read: (kept: Kept, rows: Rows) => T | Promise<T>,
 ) => Promise<T>;
 
+const ignore = (): void => {};
+
 interface Run<Kept> {
   counted: { readonly kept: Kept; readonly rows: Rows } | null;
   /** Settles when the last reader in the queue has ended. */
@@ -59,12 +61,12 @@ export function runningCount<Kept extends Count>(begin: (state: StateView) => Ke
       run.counted = { kept, rows };
       return read(kept, rows);
     });
-    run.idle = answer.catch(() => {});
+    run.idle = answer.then(ignore, ignore);
     return answer;
   };
 }
 
-/** Returns a running list of the rows that pass a test, in no order. */
+/** Returns a running list of the rows that pass a test, sorted by shard. */
 export function runningList(
   test: (row: AssignmentRow) => boolean,
 ): (state: StateView, clock: Clock) => Promise<AssignmentRow[]> {
@@ -72,20 +74,23 @@ export function runningList(
     const found = new Set<AssignmentRow>();
     return { found, count: (row, by) => test(row) && (by > 0 ? found.add(row) : found.delete(row)) };
   });
-  return (state, clock) => running(state, clock, ({ found }) => [...found]);
+  return (state, clock) =>
+    running(state, clock, ({ found }) => [...found].sort((a, b) => compareShards(a.shard, b.shard)));
 }
 
 const lastPools = new WeakMap<StateView, Pools>();
 
+/** Whether the pools are still those of the state, and most of them are still in use. */
+function areCurrent(pools: Pools, { brokers, policy, resources }: StateView): boolean {
+  const known = pools.brokers.rows;
+  const isSame = known.length === brokers.size && known.every((row) => brokers.get(row.id) === row);
+  return isSame && pools.policy === policy && pools.size <= 2 * resources.size;
+}
+
 const rowsOf = perRevision((state): Rows => {
   const { revision, clusterVersion, brokers, policy } = state;
   let pools = lastPools.get(state);
-  const known = pools?.brokers.rows ?? [];
-  if (
-    pools?.policy !== policy ||
-    known.length !== brokers.size ||
-    known.some((row) => brokers.get(row.id) !== row)
-  )
+  if (pools === undefined || !areCurrent(pools, state))
     lastPools.set(state, (pools = new Pools([...brokers.values()], policy)));
   const assignments = state.assignments.list();
   return {

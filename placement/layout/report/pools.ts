@@ -17,6 +17,11 @@ export class Pools {
     this.policy = policy;
   }
 
+  /** How many different rules have been asked for. Their pools are kept. */
+  get size(): number {
+    return this.#byRules.size;
+  }
+
   /** Returns the pool of a resource. Resources share a pool if their rules come to the same. */
   of(resource: Resource): BrokerTable {
     let pool = this.#byResource.get(resource);

@@ -60,13 +60,11 @@ function writer(state, seed) {
 
 async function readAll(state) {
   const counts = ['countLevels', 'countSpreads', 'countReplication', 'countBelowMinInSync', 'countRules'];
-  const names = [...counts, 'findZoneBreaches', 'countZoneFigures', 'sumShardLoad'];
-  const loads = await views.countLoads(state, clock);
+  const names = [...counts, 'findZoneBreaches', 'countZoneFigures', 'sumShardLoad', 'countLoads'];
   return {
     ...Object.fromEntries(
       await Promise.all(names.map(async (name) => [name, await views[name](state, clock)])),
     ),
-    loads: Array.from(loads, ([id, load]) => [id, { ...load, ledAlone: load.ledAlone.count }]),
     causes: await views.countCauses(views.Conditions.byRows(state), clock),
     failed: await listFailedCopies(state, clock),
     shares: await views.withShares(state, clock, async (table) =>

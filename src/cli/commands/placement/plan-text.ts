@@ -100,12 +100,21 @@ export function findingsLines(findings: Findings & Pick<Plan, 'zoneRisks'>): str
     ...(unapproved === 0
       ? []
       : [`waiting: ${counted(unapproved, 'shard')}: awaits_approval: ${WAITS.awaits_approval}`]),
-    ...findings.conflicts.map(
-      (row) =>
-        `conflict: ${'zone' in row ? `zone ${row.zone}` : (row.shard ?? row.resource ?? row.broker ?? 'the layout')}: ${row.detail}`,
-    ),
+    ...conflictLines(findings.conflicts),
     ...riskSentences(findings.zoneRisks).map((text) => `warning: ${text}`),
   ];
+}
+
+/** A cluster can have a conflict for each resource, and those must not bury the warnings. */
+const MOST_CONFLICTS = 10;
+
+function conflictLines(conflicts: Findings['conflicts']): string[] {
+  const subjectOf = (row: Findings['conflicts'][number]): string =>
+    'zone' in row ? `zone ${row.zone}` : (row.shard ?? row.resource ?? row.broker ?? 'the layout');
+  const lines = [...new Set(conflicts.map((row) => `conflict: ${subjectOf(row)}: ${row.detail}`))];
+  if (lines.length <= MOST_CONFLICTS + 1) return lines;
+  const rest = `conflict: ${lines.length - MOST_CONFLICTS} more are left out; -o json shows all`;
+  return [...lines.slice(0, MOST_CONFLICTS), rest];
 }
 
 /** Returns one line for all shards that have the same reason, with the first of them. */

@@ -1,4 +1,4 @@
-import type { ReplicationRow } from '../../../views/index.ts';
+import type { AdminResult } from '../../../client/index.ts';
 import { viewCommand } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
@@ -7,7 +7,13 @@ import { resourceText, table, type Column } from '../../framework/output/output.
 import { balanceLine, highestText } from './levels-text.ts';
 import { isForPeople, omitsZeros, omitZerosOption, readCounts, type ZerosOptions } from './zeros.ts';
 
-type Replication = ReplicationRow & { readonly leaders: Readonly<Record<string, number>> };
+type Replication = AdminResult<'placement.replication'>['items'][number];
+
+/** Counts the shards that are not known to be served. A broker that has just gone silent is still their leader. */
+const doubtful = ({ conditions, leaderless }: Replication): number =>
+  conditions === undefined
+    ? leaderless
+    : Object.values(conditions).reduce((sum, n) => sum + n, -conditions.served);
 
 const COLUMNS: readonly Column<Replication>[] = [
   { name: 'RESOURCE', cell: ({ resource }) => resourceText(resource) },
@@ -45,11 +51,17 @@ function replicationText(items: readonly Replication[], wide: boolean): string {
     name: 'LEADERS',
     cell: ({ resource, leaders }) => (isSmall ? balanceLine(resource, leaders) : highestText(leaders, wide)),
   };
-  const order = (a: Replication, b: Replication): number => b.leaderless - a.leaderless || b.short - a.short;
+  const order = (a: Replication, b: Replication): number =>
+    b.leaderless - a.leaderless || doubtful(b) - doubtful(a) || b.short - a.short;
   const { rows, rest } = excerpt(items, { noun: 'resource', order, wide });
-  const troubled = items.filter(({ leaderless, short }) => leaderless + short > 0).length;
-  const summary = `resources with leaderless or short shards: ${troubled} of ${items.length}`;
-  return [table([...COLUMNS, leadersColumn], rows), ...rest, ...(rest.length > 0 ? [summary] : [])].join(
-    '\n',
-  );
+  const troubled = items.filter((row) => row.leaderless + doubtful(row) + row.short > 0).length;
+  const summary = `resources with shards that are short, or may not be served: ${troubled} of ${items.length}`;
+  const doubts = items.some((row) => doubtful(row) > row.leaderless)
+    ? [{ name: 'MAY BE UNSERVED', cell: doubtful }]
+    : [];
+  return [
+    table([...COLUMNS, ...doubts, leadersColumn], rows),
+    ...rest,
+    ...(rest.length > 0 ? [summary] : []),
+  ].join('\n');
 }

@@ -65,3 +65,11 @@ it('the totals of a plan begin with the broker that moves most', async () => {
   );
   expect(await run('plan -o wide', file)).not.toContain('are left out');
 });
+
+it('a plan names ten conflicts, and counts the others', async () => {
+  const file = cluster(8, false);
+  const resources = file.resources.map((row) => ({ ...row, leaderZones: ['nowhere'] }));
+  const conflicts = (await run('plan', { ...file, resources })).match(/^conflict: .*/gm);
+  expect(conflicts).toHaveLength(11);
+  expect(conflicts.at(-1)).toBe('conflict: 50 more are left out; -o json shows all');
+});
