@@ -7,7 +7,7 @@ import {
 } from '../../model/index.ts';
 import { isLess } from '../flow/problem.ts';
 import { admit } from '../rules/admission.ts';
-import { RANK } from '../input/brokers.ts';
+import { RANK, type BrokerTable } from '../input/brokers.ts';
 import { LayoutInput } from '../input/input.ts';
 import { NONE } from '../input/sets.ts';
 import { outside, type Shares } from '../input/shares.ts';
@@ -100,6 +100,7 @@ export class Reasons {
    * same few brokers again and again.
    */
   readonly #textsOf = memoized((_r: number, _role: MoveRole): Record<number, string> => ({}));
+  readonly #rivalsIn = memoized(rivalsIn);
   #loads: LoadRatios | null | undefined;
 
   constructor(cluster: LayoutInput, targets: Targets) {
@@ -131,7 +132,7 @@ export class Reasons {
     // A failover, a hand-over for load and a drop can only choose among the shard's copies.
     const choosesAmongCopies = reason === 'failover' || reason === 'load' || to === NONE;
     const nearest = findNearestRivals(
-      choosesAmongCopies ? copies.of(s) : this.#cluster.brokers.liveList,
+      choosesAmongCopies ? copies.of(s) : this.#rivalsIn(brokers),
       ends,
       { counts, shares, total: this.#totals[role], totals },
       (b) => (to === NONE ? null : this.#bar(s, b, { role, from })),
@@ -284,6 +285,17 @@ export class Reasons {
     for (const b of this.#cluster.leader.subarray(from, to)) if (b !== NONE) leader[b]!++;
     return { leader, follower: copies.tally(brokers.counts(), from, to) };
   }
+}
+
+/**
+ * Returns the brokers that a reason may name: those of the pool, and a few that its constraints keep out. A worker
+ * of another resource is no alternative, and neither is any broker for a service.
+ */
+function rivalsIn(pool: BrokerTable): readonly number[] {
+  const isWorker = (b: number): boolean => hasWorkerLabel(pool.rows[b]!.labels);
+  if (pool.liveList.some(isWorker)) return pool.liveList;
+  const outsiders = pool.excluded.filter((b) => !isWorker(b)).slice(0, MOST_REJECTED);
+  return [...pool.liveList, ...outsiders].sort((a, b) => a - b);
 }
 
 interface Rival {
