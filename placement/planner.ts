@@ -181,12 +181,17 @@ export class Planner {
   }
 
   /**
-   * Makes the next pass explain its moves by the counts of that moment, and not by those of the last layout.
+   * What the planner remembers of its last layout. A planner of the same rows can take it over.
    *
    * @internal
    */
-  forgetReasons(): void {
-    this.#reasons = null;
+  get memo(): Memo | null {
+    return this.#memo && { ...this.#memo, previewed: null };
+  }
+
+  /** @internal */
+  set memo(memo: Memo | null) {
+    this.#memo = memo;
   }
 
   /**

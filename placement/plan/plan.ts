@@ -13,6 +13,7 @@ import {
   type PlacementSnapshot,
   type Step,
 } from '../model/index.ts';
+import type { Memo } from '../memo.ts';
 import { Planner, type Run } from '../planner.ts';
 import { runCurrent } from '../meanwhile/current-layout.ts';
 import { Cluster, obstacleTo, Pass, stopWait, type QueuedMove } from '../walk/index.ts';
@@ -53,27 +54,15 @@ export function planCluster(
   return describe(pass, new Planner(cluster).run(pass), snapshot, measure);
 }
 
-/** For each cluster, a planner that knows the findings of the stored layout. */
-const readers = new WeakMap<Cluster, { readonly layoutId: number | undefined; readonly planner: Planner }>();
-
 /**
- * Like `plan`, for a cluster that is read again and again. While no event is pending, only the first reading
- * of a stored layout computes a layout, to learn its findings.
+ * Like `plan`, with what the planner of the passes remembers of its last layout. While that is current and no
+ * event is pending, no layout is computed.
  */
-export function planAgain(cluster: Cluster, nowMs: number, reports: Reports): Plan {
-  const isSettled = cluster.facts.events.length === 0;
-  const layoutId = cluster.facts.layout?.id;
-  const known = readers.get(cluster);
-  // A planner that has missed the events behind a layout cannot tell what they have changed.
-  const planner =
-    isSettled && known !== undefined && known.layoutId === layoutId ? known.planner : new Planner(cluster);
-  readers.delete(cluster);
+export function planKnowing(cluster: Cluster, nowMs: number, reports: Reports, memo: Memo | null): Plan {
   const pass = new Pass(cluster, nowMs, reports);
-  planner.forgetReasons();
-  const run = planner.run(pass);
-  // Nobody writes a layout that this planner decides, so it would then be ahead of the rows.
-  if (isSettled && run.result.decided === null) readers.set(cluster, { layoutId, planner });
-  return describe(pass, run, cluster.snapshotAt(nowMs), measureLevels);
+  const planner = new Planner(cluster);
+  if (cluster.facts.events.length === 0) planner.memo = memo;
+  return describe(pass, planner.run(pass), cluster.snapshotAt(nowMs), measureLevels);
 }
 
 /** Like `plan`, for the current layout while the next one is computed. */

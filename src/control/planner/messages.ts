@@ -1,3 +1,4 @@
+import type { Memo } from '../../../placement/plan/index.ts';
 import type {
   AimRow,
   Assignment,
@@ -48,6 +49,11 @@ export interface PlanRest extends Pick<Plan, 'layout' | 'pending' | 'minimumLead
   readonly levels: Omit<Plan['levels'], 'leaders'>;
 }
 
+interface ShownPlan {
+  readonly plan: number;
+  readonly rest: PlanRest;
+}
+
 /** Rows of the current state, and the ids of rows that were removed. */
 export interface StatePart {
   readonly brokers: readonly Broker[];
@@ -80,8 +86,10 @@ export interface PlannerCalls {
     params: PlannerFacts & { readonly scope: InterimScope };
     answer: InterimResult | null;
   };
-  fullPlan: { params: PlannerFacts; answer: { readonly plan: number; readonly rest: PlanRest } };
-  standingPlan: PlannerCalls['fullPlan'];
+  fullPlan: { params: PlannerFacts & { readonly memo: Memo | null }; answer: ShownPlan };
+  standingPlan: { params: PlannerFacts; answer: ShownPlan };
+  /** It returns `null` if the findings are too many for one message. */
+  memo: { params: object; answer: Memo | null };
   standingSummary: { params: PlannerFacts; answer: PlanSummary };
   question: { params: PlannerFacts & { readonly question: PlannerQuestion }; answer: unknown };
   findings: { params: { readonly shard: string }; answer: readonly WaitingRow[] };

@@ -50,7 +50,7 @@ export class SplitPlanner implements PlannerHost {
   }
 
   fullPlan(input: () => PlanInput): Promise<Plan> {
-    return this.#read((host) => host.fullPlan(input));
+    return this.#read(async (host) => host.fullPlan(input, await this.#writes.memo(input)));
   }
 
   standingPlan(input: () => PlanInput): Promise<Plan> {
@@ -87,7 +87,7 @@ export class SplitPlanner implements PlannerHost {
     await Promise.all([this.#writes.close(), this.#reads.close()]);
   }
 
-  async #read<T>(work: (host: PlannerHost) => Promise<T>): Promise<T> {
+  async #read<T>(work: (host: WorkerPlanner) => Promise<T>): Promise<T> {
     this.#idleTimer.clear();
     if (this.#isLeading && !this.#hasReadThread) {
       this.#reads.start();

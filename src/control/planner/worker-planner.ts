@@ -2,6 +2,7 @@ import type { Worker } from 'node:worker_threads';
 import type { Clock } from '../../platform/clock.ts';
 import type { InterimResult, InterimScope } from '../../../placement/walk/index.ts';
 import type { Plan, WaitingRow } from '../../../placement/model/index.ts';
+import type { Memo } from '../../../placement/plan/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { StateView } from '../../state/index.ts';
 import type { ChangeFeed } from '../../watch/index.ts';
@@ -112,11 +113,16 @@ export class WorkerPlanner implements PlannerHost {
     return this.#queue('interim', input, (link, facts) => link.ask('interim', { ...facts, scope }));
   }
 
-  async fullPlan(input: () => PlanInput): Promise<Plan> {
+  async fullPlan(input: () => PlanInput, memo: Memo | null = null): Promise<Plan> {
     if (this.#successor !== null) return this.#successor.fullPlan(input);
     return this.#queue('layouts', input, async (link, facts) =>
-      this.#readAll(link, await link.ask('fullPlan', facts)),
+      this.#readAll(link, await link.ask('fullPlan', { ...facts, memo })),
     );
+  }
+
+  /** Returns what the thread remembers of its last layout, for the `fullPlan` of another thread. */
+  async memo(input: () => PlanInput): Promise<Memo | null> {
+    return this.#successor === null ? this.#queue('questions', input, (link) => link.ask('memo', {})) : null;
   }
 
   async standingPlan(input: () => PlanInput): Promise<Plan> {

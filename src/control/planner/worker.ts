@@ -1,7 +1,7 @@
 import { parentPort, receiveMessageOnPort, type MessagePort } from 'node:worker_threads';
 import { Cluster, interimPass, Pass } from '../../../placement/walk/index.ts';
 import { Planner } from '../../../placement/index.ts';
-import { planAgain } from '../../../placement/plan/index.ts';
+import { planKnowing } from '../../../placement/plan/index.ts';
 import { runCurrent, standingPlan } from '../../../placement/meanwhile/index.ts';
 import { withPulses } from '../../../placement/layout/index.ts';
 import { resourceKey, type Plan, type Reports, type Step } from '../../../placement/model/index.ts';
@@ -31,6 +31,9 @@ const COLLECT_FROM_STEPS = 100_000;
 const LISTEN_EVERY_MS = 10;
 /** The most steps in the answer of an interim pass, which is one message. The next interim pass takes the others. */
 const MAX_INTERIM_STEPS = 1_000;
+
+/** The most findings in one message. The main thread reads them and passes them on in about 20 ms. */
+const MAX_FINDINGS = 5_000;
 
 /** The lists of a plan that are not read yet. */
 interface OpenPlan {
@@ -165,7 +168,9 @@ class PlannerThread {
       case 'interim':
         return this.#planInterim(params);
       case 'fullPlan':
-        return this.#show(call, params, planAgain);
+        return this.#show(call, params, (...now) => planKnowing(...now, params.memo));
+      case 'memo':
+        return this.#shortMemo();
       case 'standingPlan':
         return this.#show(call, params, (cluster, nowMs, reports) =>
           standingPlan(cluster.snapshotAt(nowMs), reports),
@@ -233,6 +238,12 @@ class PlannerThread {
     };
     this.#shown[kind] = { id, lists };
     return { plan: id, rest: { layout, pending, minimumLeaderMoves, nextDeadlineMs, levels } };
+  }
+
+  #shortMemo(): PlannerCalls['memo']['answer'] {
+    const { memo } = this.#planner;
+    const rows = Object.values(memo?.findings ?? {}).reduce((sum, list) => sum + list.length, 0);
+    return rows <= MAX_FINDINGS ? memo : null;
   }
 
   /** Returns the rows with every change so far, and with the facts of the call. */

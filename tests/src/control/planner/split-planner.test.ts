@@ -35,8 +35,10 @@ it.each([
   ['a whole plan', () => planner.fullPlan(input)],
   ['an explanation', explain],
   ['a price', () => planner.ask('preview', {}, input)],
-])('a pass and a cancellation do not wait for %s that is being made', async (_, read) => {
+])('a pass and a cancellation do not wait for %s that is being made', async (name, read) => {
   const reading = outcomeOf<unknown>(read());
+  // A plan begins with the findings that the thread of the passes remembers.
+  if (name === 'a whole plan') await answer(0, null);
   await clock.settle();
   const pass = outcomeOf(planner.plan(input));
   await answer(0, { plan: 1, summary: { steps: 7 } });
