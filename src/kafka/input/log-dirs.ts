@@ -7,11 +7,16 @@ const replica = z.object({ partition: z.string(), size: z.number(), isFuture: z.
 const logDir = z.object({
   logDir: z.string().nullish(),
   error: z.string().nullish(),
+  totalBytes: z.number().nullish(),
+  usableBytes: z.number().nullish(),
   partitions: z.array(replica),
 });
 const DOCUMENT = z.object({
   brokers: z.array(z.object({ broker: z.int().optional(), logDirs: z.array(logDir) })),
 });
+
+/** What one broker says about its directories. Kafka tells their total and usable bytes from 3.3 on, and else -1. */
+export type BrokerLogDirs = z.output<typeof DOCUMENT>['brokers'][number];
 
 /** Redpanda lists tiered storage as one more directory, such as `remote://bucket`. */
 const REMOTE = /^(?!file:)[a-z][a-z\d+.-]+:\/\//i;
@@ -40,30 +45,34 @@ export function readLogDirs(text: string, source: string): LogDirs {
   const paste = new Paste(text, source);
   const documents = paste.documents('logDirs');
   if (documents.length === 0) throw paste.unrecognised('the output of kafka-log-dirs --describe');
+  return logDirsOf(
+    documents.flatMap(({ value }) => paste.checked(DOCUMENT, value, 'output of kafka-log-dirs').brokers),
+  );
+}
+
+/** Adds up what the brokers say about their directories. */
+export function logDirsOf(brokers: readonly BrokerLogDirs[]): LogDirs {
   const sizes = new Map<string, number>();
   const replicas = new Map<number, Sizes>();
   const paths = new Map<number, string[]>();
   const failed = new Set<number>();
   const remote = new Set<string>();
-  for (const { value } of documents) {
-    for (const { broker, logDirs: listed } of paste.checked(DOCUMENT, value, 'output of kafka-log-dirs')
-      .brokers) {
-      for (const { logDir: path } of listed) if (path && REMOTE.test(path)) remote.add(path);
-      const logDirs = listed.filter(({ logDir: path }) => !remote.has(path ?? ''));
-      const own = new Map(broker === undefined ? [] : replicas.get(broker));
-      for (const { partition, size, isFuture } of logDirs.flatMap(({ partitions }) => partitions)) {
-        if (isFuture === true) continue;
-        sizes.set(partition, Math.max(size, sizes.get(partition) ?? 0));
-        own.set(partition, size);
-      }
-      if (broker === undefined) continue;
-      replicas.set(broker, own);
-      paths.set(
-        broker,
-        logDirs.flatMap(({ logDir: path }) => path ?? []),
-      );
-      if (logDirs.some(({ error }) => (error ?? '') !== '')) failed.add(broker);
+  for (const { broker, logDirs: listed } of brokers) {
+    for (const { logDir: path } of listed) if (path && REMOTE.test(path)) remote.add(path);
+    const logDirs = listed.filter(({ logDir: path }) => !remote.has(path ?? ''));
+    const own = new Map(broker === undefined ? [] : replicas.get(broker));
+    for (const { partition, size, isFuture } of logDirs.flatMap(({ partitions }) => partitions)) {
+      if (isFuture === true) continue;
+      sizes.set(partition, Math.max(size, sizes.get(partition) ?? 0));
+      own.set(partition, size);
     }
+    if (broker === undefined) continue;
+    replicas.set(broker, own);
+    paths.set(
+      broker,
+      logDirs.flatMap(({ logDir: path }) => path ?? []),
+    );
+    if (logDirs.some(({ error }) => (error ?? '') !== '')) failed.add(broker);
   }
   const why = "the sizes leave out tiered storage, which takes no space on the brokers' disks";
   return { sizes, replicas, paths, failed, notes: noteOn('remote_ignored', why, [...remote].sort()) };
