@@ -309,6 +309,8 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     fault: 'a new Raft leader moves the shards of brokers that it has not heard yet',
     target: 'server',
     seeds: 10,
+    // A broker lists a shard only after its last leader's lease, so it takes workers to show the fault.
+    only: 'unequalNodes',
     edits: [
       {
         file: 'src/control/leases/liveness.ts',
@@ -579,13 +581,19 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     name: 'acknowledged-records-cut',
     fault: 'a broker cuts records that it has acknowledged, for a leader that has gone back to a snapshot',
     target: 'server',
-    seeds: 30,
+    seeds: 10,
     only: 'operatorMistakes',
     edits: [
       {
         file: 'src/client/kit/shard-keeper.ts',
         find: 'end < catalog.acknowledgedEnd(log)',
         replace: 'false',
+      },
+      // The comparison after an unclean stop would keep such a broker from leading.
+      {
+        file: 'src/client/replica/identity.ts',
+        find: 'return starts === 0 || stoppedAt === starts;',
+        replace: 'return starts >= 0 || stoppedAt === starts;',
       },
     ],
   },
@@ -642,8 +650,9 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     name: 'no-shard-waits-for-lease',
     fault: 'an exclusive shard does not wait for the lease of a broker that was declared down early',
     target: 'server',
-    seeds: 30,
-    only: 'brokerBreakLinks,brokerCut',
+    seeds: 10,
+    // A replicated shard is fenced by its copies, so it takes workers to show the fault.
+    only: 'workers,brokerBreakLinks,brokerCut',
     edits: [
       {
         file: 'placement/walk/promote.ts',
@@ -722,7 +731,9 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     name: 'served-shard-called-unserved',
     fault: 'a shard is called unserved while it lacks a copy',
     target: 'server',
-    seeds: 60,
+    seeds: 10,
+    // The shard must lack its copy, at one epoch, for longer than a false statement may last.
+    only: 'brokerCopiesRefused',
     edits: [
       {
         file: 'src/views/conditions.ts',
