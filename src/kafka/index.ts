@@ -1,6 +1,6 @@
 export { assignTopic, type AssignedBroker, type NewTopic } from './assign.ts';
 export { type BrokerOptions } from './brokers.ts';
-export { cordonedAmong, readBrokerConfigs } from './input/broker-configs.ts';
+export { cordonedAmong } from './input/broker-configs.ts';
 export { readBrokers } from './input/brokers.ts';
 export { readLoads } from './input/loads.ts';
 export { readLogDirs } from './input/log-dirs.ts';
@@ -29,8 +29,8 @@ export { summarisePlan, type BrokerSummary, type Figures, type Price, type Summa
 export { reportOn, type BrokerReport, type Report, type TopicReport } from './report.ts';
 export type { RatesInForce, RunEvent, RunOptions } from './run/context.ts';
 export { StageDone } from './run/ending/emptied-brokers.ts';
-export { WAYS, type ClientOptions, type KafkaClient, type Way } from './run/client.ts';
-export { usualWay, withClient } from './run/connect.ts';
+export { WAYS, type ClientOptions, type KafkaClient, type Survey, type Way } from './run/client.ts';
+export { withClient } from './run/connect.ts';
 export { LISTINGS, savedAddresses, type ListingName } from './run/listings.ts';
 export { DEFAULT_STALL_TIMEOUT_MS, Run } from './run/run.ts';
 export { readStoredPlan } from './run/directory/stored-plan.ts';

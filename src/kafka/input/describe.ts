@@ -1,4 +1,12 @@
-import { BEING_DELETED, nameOf, without, type Listing, type Partition, type Topic } from '../model.ts';
+import {
+  BEING_DELETED,
+  nameOf,
+  without,
+  type Listing,
+  type Note,
+  type Partition,
+  type Topic,
+} from '../model.ts';
 import { inFlightText, invalid, noteOn } from '../words.ts';
 import { ID_LIST, idsOf, Paste } from './paste.ts';
 import { TopicBuilder } from './topic-builder.ts';
@@ -54,12 +62,7 @@ export function readDescribe(paste: Paste, mayBeMoving = false): Listing {
     withOfflineReplicas: [...offline],
     ...(eligibleLeaders.size > 0 && { eligibleLeaders }),
     ...(ASKS_FOR_SOME.test(paste.text) && { isWhole: false }),
-    notes: [
-      ...noteOn('maybe_cut', text, uncounted),
-      ...noteOn('in_flight', 'these partitions are being reassigned, and count where they will be', [
-        ...flights.keys(),
-      ]),
-    ],
+    notes: [...noteOn('maybe_cut', text, uncounted), ...inFlightNotes([...flights.keys()])],
   };
 }
 
@@ -131,16 +134,43 @@ function readLines(
       if (eligible.length > 0) eligibleLeaders.set(nameOf(last), eligible);
     }
     const draft = builder.topic(topic, place);
-    draft.leftAlone ??= LEFT_ALONE.find(([sign]) => sign.test(rest))?.[1] ?? null;
+    draft.leftAlone ??= whyLeftAlone(rest);
     if (header === null) continue;
     const [, , topicId, partitionCount] = header;
     draft.id = topicId ?? null;
     draft.count = Number(partitionCount);
-    draft.minInSync = Number(/\bmin\.insync\.replicas=(\d+)/.exec(rest)?.[1]) || null;
-    for (const [, key = '', list = ''] of rest.matchAll(THROTTLED))
-      draft.throttled.set(key, list.replaceAll(' ', ''));
+    Object.assign(draft, readSettings(rest));
   }
   return { builder, offline, eligibleLeaders };
+}
+
+function whyLeftAlone(text: string): string | null {
+  return LEFT_ALONE.find(([sign]) => sign.test(text))?.[1] ?? null;
+}
+
+function readSettings(text: string): Pick<Topic, 'minInSync' | 'throttled'> {
+  const lists = Array.from(
+    text.matchAll(THROTTLED),
+    ([, key = '', list = '']) => [key, list.replaceAll(' ', '')] as const,
+  );
+  return {
+    minInSync: Number(/\bmin\.insync\.replicas=(\d+)/.exec(text)?.[1]) || null,
+    throttled: new Map(lists),
+  };
+}
+
+/** Returns what a topic's settings mean for a plan and a run. Each is given as `key=value`. */
+export function meaningOf(settings: readonly string[]): Pick<Topic, 'leftAlone' | 'minInSync' | 'throttled'> {
+  return { leftAlone: whyLeftAlone(settings.join()), ...readSettings(settings.join()) };
+}
+
+/** Returns the note on the partitions that a listing counts at their targets. */
+export function inFlightNotes(partitions: readonly string[]): Note[] {
+  return noteOn(
+    'in_flight',
+    'these partitions are being reassigned, and count where they will be',
+    partitions,
+  );
 }
 
 function parsePartition(topic: string, [, , partition, leader, listed, inSync]: RegExpExecArray): Partition {

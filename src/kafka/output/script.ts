@@ -14,8 +14,8 @@ export function renderScript(file: 'run.sh' | 'rollback.sh', launcher: Launcher 
 #
 #   sh ${file} HOST:PORT [STEP] [options of evenkeel kafka run]
 #
-# KAFKA_VIA       direct or tools; by default, Kafka's tools are used if they are at hand
-# KAFKA_BIN       the directory of Kafka's tools (2.6 or later), if they are not on the PATH
+# KAFKA_VIA       direct or tools; direct by default, unless KAFKA_BIN is set
+# KAFKA_BIN       use Kafka's tools (2.6 or later) in this directory
 # COMMAND_CONFIG  a properties file for the admin client, as for TLS or SASL
 # THROTTLE        what each broker may spend on copies in a second, such as 50MB
 # POLL_SECONDS    the pause between two looks at the cluster

@@ -38,10 +38,6 @@ export interface Shortcuts {
 
 /** Each call throws `CallFailure` if it fails, or the reason of the run's signal once that is aborted. */
 export interface Admin {
-  /** Whether it can read and change the settings of brokers and topics. */
-  readonly hasSettings: boolean;
-  /** Whether it can read the log directories. */
-  readonly hasSizes: boolean;
   /** Whether a call takes milliseconds, and not seconds. */
   readonly isFast: boolean;
   readonly shortcuts: Shortcuts | null;
@@ -50,11 +46,11 @@ export interface Admin {
 
   /** Describes the wanted topics, or all topics by default. The result may include topics that were not asked for. */
   topics(wanted?: readonly string[]): Promise<Map<string, Topic>>;
-  /** Reads the live brokers, with their throttle rates and cordons. */
-  brokers(): Promise<Pick<Cluster, 'brokers' | 'defaults' | 'cordoned'>>;
+  /** Reads the live brokers, with their throttle rates and cordons. It may leave out the settings of those that are not `needed`. */
+  brokers(needed: ReadonlySet<number>): Promise<Pick<Cluster, 'brokers' | 'defaults' | 'cordoned'>>;
   reassignments(): Promise<Map<string, Reassignment>>;
   /**
-   * Returns what the brokers have on their disks, or `null` without `hasSizes`. A failure is returned and not thrown, since a
+   * Returns what the brokers have on their disks, or `null` if Kafka's tool for that is missing. A failure is returned and not thrown, since a
    * run can go on without sizes.
    */
   logDirs(only: LogDirFilter): Promise<LogDirs | CallFailure | null>;

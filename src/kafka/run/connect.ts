@@ -1,11 +1,5 @@
 import type { ClientOptions, KafkaClient, Way } from './client.ts';
 import { toolClient } from './tools/client.ts';
-import { hasTools } from './tools/tools.ts';
-
-/** Returns the way for an operator who has not chosen one. Tools that are at hand may be wrappers that alone reach the cluster. */
-export function usualWay(options: ClientOptions): Way {
-  return options.kafkaBin !== undefined || hasTools(options) ? 'tools' : 'direct';
-}
 
 /**
  * Does the work with a client, and closes that afterwards.

@@ -20,6 +20,8 @@ export interface RunOptions {
    * resumes, or else that of the plan.
    */
   readonly throttleBytes?: number | undefined;
+  /** Whether the run sets no throttle at all. */
+  readonly isUnthrottled?: boolean | undefined;
   /** Whether the throttle also limits the copies of partitions that lack a replica. */
   readonly throttleRepairs?: boolean | undefined;
   /** The pause between two polls. Default: short at first, and longer as a batch goes on. */
@@ -51,6 +53,7 @@ export type RunEvent =
       /** How many of those partitions lack a replica, and so are copied without a throttle. */
       readonly repairs: number;
       readonly rates: RatesInForce;
+      readonly isUnthrottled?: boolean | undefined;
     }
   | ({ readonly type: 'progress'; readonly step: Step; readonly arrived: number } & Progress)
   | { readonly type: 'note'; readonly text: string };

@@ -171,6 +171,7 @@ export class Submitter {
         isRejoined: pending.length === 0,
         ...counts,
         rates: ratesInForce(limits),
+        isUnthrottled: context.options.isUnthrottled,
       });
     } else if (pending.length === 0) {
       const lacking = changes

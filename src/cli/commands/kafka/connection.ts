@@ -1,10 +1,8 @@
 import { Option } from 'commander';
 import { EvenkeelError } from '../../../errors.ts';
-import { usualWay, WAYS, type ClientOptions, type Way } from '../../../kafka/index.ts';
+import { WAYS, type ClientOptions, type Way } from '../../../kafka/index.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
-
-const FASTER = "using Kafka's tools. --via direct is much faster, and needs neither them nor Java";
 
 /** The options that say how to reach Kafka. */
 export interface ConnectionFlags {
@@ -16,8 +14,6 @@ export interface ConnectionFlags {
 export interface Connection {
   readonly way: Way;
   readonly options: ClientOptions;
-  /** A line that mentions the faster way, if the operator has not chosen the slower one. */
-  readonly hint: string | null;
 }
 
 export function addConnectionOptions(command: CliCommand): CliCommand {
@@ -29,10 +25,10 @@ export function addConnectionOptions(command: CliCommand): CliCommand {
     .addOption(
       new Option(
         '--via <way>',
-        'how to reach Kafka; by default its tools if they are given or on the PATH, and else direct (KAFKA_VIA)',
+        'how to reach Kafka; direct by default, and through its tools with --kafka-bin (KAFKA_VIA)',
       ).choices(WAYS),
     )
-    .option('--kafka-bin <dir>', "the directory of Kafka's tools, if they are not on the PATH (KAFKA_BIN)");
+    .option('--kafka-bin <dir>', "use Kafka's tools in this directory (KAFKA_BIN)");
 }
 
 /** Returns how to reach a cluster. The variables of `run.sh` stand in for missing options, and notes go to standard error. */
@@ -50,8 +46,7 @@ export function connectionOf(
     note: (text: string): void => environment.note(`note: ${text}\n`),
   };
   const chosen = flags.via ?? readWay(env['KAFKA_VIA'] || undefined);
-  const way = chosen ?? usualWay(options);
-  return { way, options, hint: chosen === undefined && way === 'tools' ? FASTER : null };
+  return { way: chosen ?? (options.kafkaBin === undefined ? 'direct' : 'tools'), options };
 }
 
 function readWay(text: string | undefined): Way | undefined {

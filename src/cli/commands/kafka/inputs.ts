@@ -1,7 +1,6 @@
 import { InvalidArgumentError, Option } from 'commander';
 import {
   cordonedAmong,
-  readBrokerConfigs,
   LISTINGS,
   type ListingName,
   MAX_BROKER_ID,
@@ -17,6 +16,7 @@ import {
   type Note,
   type Racks,
   type Sizes,
+  type Survey,
 } from '../../../kafka/index.ts';
 import { sourceOf } from '../../../platform/encoding/text-file.ts';
 import type { CliCommand } from '../../framework/command.ts';
@@ -51,7 +51,6 @@ export interface Inputs extends BrokerOptions {
 /** The input that a command accepts even though no plan could be made from it. */
 interface Leniency {
   readonly mayHaveNoTopic?: boolean;
-  readonly mayBeMoving?: boolean;
   readonly mayHaveFlaws?: boolean;
   readonly mayLackCordons?: boolean;
 }
@@ -147,20 +146,15 @@ export async function readInputs(
     command.error('error: only one file can be standard input');
   const read = async <T>(path: string | undefined, reader: (text: string, source: string) => T) =>
     path === undefined ? undefined : reader(await environment.readText(path), sourceOf(path));
-  const texts = await askedFor(options, environment, leniency);
-  const get = async <T>(
-    input: Exclude<ListingName, 'configs'>,
-    reader: (text: string, source: string) => T,
-  ) => {
-    const text = texts.get(input);
-    return text === undefined
-      ? read(options[input], reader)
-      : reader(text, `the cluster's listing (${LISTINGS[input].tool})`);
-  };
-  const listing = (await get('topics', (text, source) => readTopics(text, source, leniency))) ?? NO_TOPICS;
-  const list = await get('brokers', readBrokers);
-  const directories = await get('logDirs', readLogDirs);
-  const found = cordonedAmong(readBrokerConfigs(texts.get('configs') ?? ''), directories?.paths);
+  const survey = await askedFor(options, environment, leniency);
+  const { texts, configs } = survey;
+  const listing =
+    survey.topics ??
+    (await read(topics, (text, source) => readTopics(text, source, { ...leniency, mayBeMoving: true }))) ??
+    NO_TOPICS;
+  const list = survey.brokers ?? (await read(brokers, readBrokers));
+  const directories = survey.logDirs ?? (await read(logDirs, readLogDirs));
+  const found = configs === undefined ? [] : cordonedAmong(configs, directories?.paths);
   return {
     printed: new Map(
       [...texts].flatMap(([input, text]) => (input === 'configs' ? [] : [[LISTINGS[input].file, text]])),
@@ -183,15 +177,14 @@ async function askedFor(
   options: InputOptions,
   environment: CliEnvironment,
   leniency: Leniency,
-): Promise<Map<ListingName, string>> {
+): Promise<Survey> {
   const { bootstrapServer } = options;
-  if (bootstrapServer === undefined) return new Map();
+  if (bootstrapServer === undefined) return { texts: new Map() };
   const wanted = (Object.keys(LISTINGS) as ListingName[]).filter((input) =>
     input === 'configs' ? leniency.mayLackCordons !== true : options[input] === undefined,
   );
-  const { way, hint, options: clientOptions } = connectionOf({ ...options, bootstrapServer }, environment);
-  if (hint !== null) clientOptions.note(hint);
-  return withClient(way, clientOptions, (client) => client.list(wanted, leniency.mayHaveNoTopic === true));
+  const { way, options: clientOptions } = connectionOf({ ...options, bootstrapServer }, environment);
+  return withClient(way, clientOptions, (client) => client.list(wanted, leniency));
 }
 
 export function noteLines(notes: readonly Note[]): string[] {

@@ -46,7 +46,6 @@ export function defineLevels(command: CliCommand, environment: CliEnvironment): 
     .addOption(outputOption('wide'))
     .action(async ({ out }: { out?: string }) => {
       const { listing, printed, ...options } = await readInputs(command, environment, {
-        mayBeMoving: true,
         mayLackCordons: true,
       });
       if (out !== undefined) writePlan(out, printed);

@@ -118,7 +118,6 @@ export function definePlan(command: CliCommand, environment: CliEnvironment): vo
     .addOption(outputOption())
     .action(async ({ out, throttle, batchFiles, ...options }: Options) => {
       const { listing, printed, ...inputs } = await readInputs(command, environment, {
-        mayBeMoving: true,
         mayHaveFlaws: true,
       });
       if (options.loadTolerance !== undefined && inputs.loads === undefined)

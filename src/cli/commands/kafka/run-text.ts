@@ -21,7 +21,8 @@ export function eventText(event: RunEvent, plan: Steps): string {
       repairs > 0 ? 'no throttle, since they lack a replica (see --throttle-repairs)' : 'nothing to copy';
     const except =
       repairs > 0 ? `, except for ${repairs} that ${repairs === 1 ? 'lacks' : 'lack'} a replica` : '';
-    const speed = rates.length === 0 ? unthrottled : `throttle ${ratesText(rates)}${except}`;
+    const without = event.isUnthrottled === true ? 'no throttle' : unthrottled;
+    const speed = rates.length === 0 ? without : `throttle ${ratesText(rates)}${except}`;
     return `${name}: ${isRejoined ? 'rejoining' : 'starting'} ${counted(partitions, 'partition')}, ${speed}`;
   }
   const { step, arrived, bytes, leftMs } = event;

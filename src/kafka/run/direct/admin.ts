@@ -1,7 +1,6 @@
 import { API, API_ERROR } from 'kafka-ts';
-import { cordonedAmong, readBrokerConfigs, type Configs } from '../../input/broker-configs.ts';
-import { readLiveDescribe } from '../../input/describe.ts';
-import { readLogDirs, type LogDirs } from '../../input/log-dirs.ts';
+import { cordonedAmong, type Configs } from '../../input/broker-configs.ts';
+import { logDirsOf, type LogDirs } from '../../input/log-dirs.ts';
 import { groupBy, nameOf, without, type Topic } from '../../model.ts';
 import type { Move } from '../../steps.ts';
 import { cordonedIn, type Admin, type Edit, type Executed, type LogDirFilter } from '../admin.ts';
@@ -11,18 +10,16 @@ import { RATES, type Entity } from '../throttle/settings.ts';
 import type { Brokers } from './brokers.ts';
 import { Calls, type CallOptions } from './calls.ts';
 import { TIMEOUT_MS } from './connections.ts';
-import { configsText, logDirsText, reassignmentsIn, topicsText } from './listings.ts';
+import { describeConfigs, describeLogDirs } from './describe-brokers.ts';
+import { describeTopics, reassignmentsIn } from './describe-topics.ts';
 import { check, type Outcome } from './outcomes.ts';
 import { alterSettings } from './settings.ts';
 
 const ALTER = 'Alter on the cluster';
 const PREFERRED_ELECTION = 0;
-const SOURCE = "Kafka's answer";
 
 /** Makes the calls of a run over Kafka's protocol. */
 export class DirectAdmin implements Admin {
-  readonly hasSettings: boolean = true;
-  readonly hasSizes: boolean = true;
   readonly isFast: boolean = true;
   readonly shortcuts: null = null;
   readonly names: Admin['names'] = {
@@ -42,16 +39,16 @@ export class DirectAdmin implements Admin {
 
   async topics(wanted: readonly string[] = []): Promise<Map<string, Topic>> {
     const describe = async (names: readonly string[] | null): Promise<Map<string, Topic>> => {
-      const text = await this.#calls.read(() => topicsText(this.#brokers, names));
-      return new Map(readLiveDescribe(text, SOURCE).map((topic) => [topic.name, topic]));
+      const { topics } = await this.#calls.read(() => describeTopics(this.#brokers, names));
+      return new Map(topics.map((topic) => [topic.name, topic]));
     };
     const some = wanted.length === 0 ? null : await describe(wanted);
     // Only a listing of all topics tells a deleted topic from a broker that knows of none.
     return some !== null && some.size > 0 ? some : describe(null);
   }
 
-  async brokers(): ReturnType<Admin['brokers']> {
-    const configs = readBrokerConfigs(await this.#calls.read(() => configsText(this.#brokers)));
+  async brokers(needed: ReadonlySet<number>): ReturnType<Admin['brokers']> {
+    const configs = await this.#calls.read(() => describeConfigs(this.#brokers, needed));
     const ratesOf = (all: Configs): Configs => new Map([...all].filter(([key]) => RATES.includes(key)));
     return {
       brokers: new Map([...configs.brokers].map(([id, all]) => [id, ratesOf(all)])),
@@ -71,9 +68,7 @@ export class DirectAdmin implements Admin {
   }
 
   logDirs(only: LogDirFilter): Promise<LogDirs | CallFailure> {
-    return this.#calls
-      .read(() => logDirsText(this.#brokers, only))
-      .then((text) => readLogDirs(text, SOURCE), returnCallFailure);
+    return this.#calls.read(() => describeLogDirs(this.#brokers, only)).then(logDirsOf, returnCallFailure);
   }
 
   async execute(moves: readonly Move[], isAdditional: boolean): Promise<Executed> {
@@ -102,10 +97,11 @@ export class DirectAdmin implements Admin {
     }));
     const request = { electionType: PREFERRED_ELECTION, topicPartitions, timeoutMs: TIMEOUT_MS };
     const response = await this.#calls.write(() => this.#brokers.toController(API.ELECT_LEADERS, request));
-    const failures = response.replicaElectionResults
-      .flatMap(({ partitionResult }) => partitionResult)
-      .filter(({ errorCode }) => errorCode !== API_ERROR.ELECTION_NOT_NEEDED);
-    check('electing leaders', ALTER, [response, ...failures]);
+    check('electing leaders', ALTER, [response]);
+    for (const { topic, partitionResult } of response.replicaElectionResults) {
+      const failures = partitionResult.filter(({ errorCode }) => errorCode !== API_ERROR.ELECTION_NOT_NEEDED);
+      check(`electing leaders of ${topic}`, ALTER, failures);
+    }
     return 'Kafka reports no error';
   }
 

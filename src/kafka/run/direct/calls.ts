@@ -4,6 +4,7 @@ import { SLOW_MS } from '../call-failure.ts';
 import type { Workspace } from '../directory/workspace.ts';
 import { sleep } from '../sleep.ts';
 import type { Brokers } from './brokers.ts';
+import { reassignmentsIn } from './describe-topics.ts';
 import { Unanswered } from './outcomes.ts';
 
 /** A read is repeated for as long as Kafka's own client would try. A broker that has died stays listed until its session ends. */
@@ -23,6 +24,26 @@ export interface CallOptions {
   readonly lastWrite: { atMs: number };
 }
 
+/** Repeats a read that has had no answer, unless the cluster has never answered. */
+export async function patiently<T>(
+  read: () => Promise<T>,
+  patienceMs: number,
+  { brokers, clock, note, signal }: Pick<CallOptions, 'brokers' | 'clock' | 'note'> & Partial<CallOptions>,
+): Promise<T> {
+  const startMs = clock.now();
+  for (let isNoted = false; ;) {
+    try {
+      return await read();
+    } catch (error) {
+      const waitedMs = clock.now() - startMs;
+      if (!(error instanceof Unanswered) || !brokers.hasAnswered || waitedMs >= patienceMs) throw error;
+      if (waitedMs >= SLOW_MS && !isNoted) note(`${error.message}. The run keeps trying`);
+      isNoted = waitedMs >= SLOW_MS;
+      await sleep(clock, REPEAT_MS, signal);
+    }
+  }
+}
+
 export class Calls {
   readonly #options: CallOptions;
 
@@ -30,23 +51,24 @@ export class Calls {
     this.#options = options;
   }
 
+  /** Returns an answer that is current: the controller has answered through the broker that gave it. */
   async read<T>(call: () => Promise<T>): Promise<T> {
-    const { brokers, clock, signal, lastWrite, note } = this.#options;
+    const { brokers, clock, signal, lastWrite } = this.#options;
     const settleMs = lastWrite.atMs + SETTLE_MS - clock.now();
     if (settleMs > 0) await sleep(clock, settleMs, signal);
-    const startMs = clock.now();
-    for (let isNoted = false; ;) {
-      try {
-        return await this.#untilAborted(call);
-      } catch (error) {
-        const waitedMs = clock.now() - startMs;
-        const mayRepeat = error instanceof Unanswered && signal !== undefined && brokers.hasAnswered;
-        if (!mayRepeat || waitedMs >= PATIENCE_MS) throw error;
-        if (waitedMs >= SLOW_MS && !isNoted) note(`${error.message}. The run keeps trying`);
-        isNoted = waitedMs >= SLOW_MS;
-        await sleep(clock, REPEAT_MS, signal);
-      }
-    }
+    const current = async (): Promise<T> => {
+      const answer = await call();
+      if (brokers.isProven) return answer;
+      await reassignmentsIn(brokers);
+      const again = await call();
+      if (brokers.isProven) return again;
+      throw new Unanswered('reading the cluster', 'no broker that reaches the controller keeps answering');
+    };
+    return patiently(
+      () => this.#untilAborted(current),
+      signal === undefined ? 0 : PATIENCE_MS,
+      this.#options,
+    );
   }
 
   /**
@@ -54,15 +76,11 @@ export class Calls {
    * the run would forget a setting that took effect only after its last poll.
    */
   async write<T>(call: () => Promise<T>): Promise<T> {
-    const { brokers, clock, signal, workspace, lastWrite } = this.#options;
+    const { clock, signal, workspace, lastWrite } = this.#options;
     signal?.throwIfAborted();
     workspace.checkLock();
     try {
       return await call();
-    } catch (error) {
-      // A broker that is cut off from the controller still answers reads, with what it knew last.
-      if (error instanceof Unanswered) brokers.changeSeed();
-      throw error;
     } finally {
       lastWrite.atMs = clock.now();
       signal?.throwIfAborted();

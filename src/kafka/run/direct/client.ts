@@ -1,19 +1,16 @@
 import { CallFailure } from '../call-failure.ts';
-import type { ClientOptions, KafkaClient } from '../client.ts';
-import { doWithout, type ListingName } from '../listings.ts';
+import type { ClientOptions, KafkaClient, Survey } from '../client.ts';
+import { doWithout } from '../listings.ts';
 import { readAccess } from './access/access.ts';
 import { DirectAdmin } from './admin.ts';
 import { Brokers } from './brokers.ts';
+import { patiently } from './calls.ts';
 import { socketsWith, type Transport } from './connections.ts';
-import { brokersText, configsText, logDirsText, reassignmentsIn, topicsText } from './listings.ts';
+import { LISTERS } from './survey.ts';
 import { writeTopic } from './topics.ts';
 
-const LISTERS: Record<ListingName, (brokers: Brokers) => Promise<string>> = {
-  topics: async (brokers) => topicsText(brokers, null, await reassignmentsIn(brokers)),
-  brokers: brokersText,
-  logDirs: (brokers) => logDirsText(brokers, {}),
-  configs: configsText,
-};
+/** How long a command that somebody waits for repeats a read, ms. That outlasts the move of a controller. */
+const PATIENCE_MS = 15_000;
 
 /**
  * Returns a client that speaks Kafka's protocol. It connects at its first call.
@@ -26,23 +23,16 @@ export async function directClient(options: ClientOptions): Promise<KafkaClient>
 export function clientOver(transport: Transport, options: ClientOptions): KafkaClient {
   const brokers = new Brokers(transport, options);
   return {
-    async list(wanted, mayHaveNoTopic) {
-      const texts = new Map<ListingName, string>();
+    async list(wanted, leniency) {
+      const survey: Survey = { texts: new Map() };
       for (const name of wanted) {
-        try {
-          const text = await LISTERS[name](brokers);
-          if (text !== '') texts.set(name, text);
-          else if (!mayHaveNoTopic)
-            throw new CallFailure(
-              'describing the topics',
-              'the cluster has none, or none that the user may describe',
-            );
-        } catch (error) {
+        const list = (): Promise<void> => LISTERS[name](brokers, survey, { ...options, ...leniency });
+        await patiently(list, PATIENCE_MS, { ...options, brokers }).catch((error: unknown) => {
           if (!(error instanceof CallFailure)) throw error;
           doWithout(name, error, options.note);
-        }
+        });
       }
-      return texts;
+      return survey;
     },
     writeTopic: (name, topic, configs) => writeTopic(brokers, name, topic, configs),
     forRun(saved) {

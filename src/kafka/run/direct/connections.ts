@@ -11,6 +11,7 @@ export type { Api };
 /** How long Kafka may work on a request, ms. */
 export const TIMEOUT_MS = 30_000;
 const LIMITS = { requestTimeout: TIMEOUT_MS + 5_000, connectTimeout: 10_000 };
+const LACKS_API = /does not support API/;
 const CLOSED_BY_BROKER = /Socket closed|ECONNRESET|EPIPE/;
 
 export interface Address {
@@ -63,6 +64,7 @@ class Sockets implements Transport {
     } catch (error) {
       // The library throws at the first error code, even if that only names an offline partition.
       if (isReady && error instanceof KafkaTSApiError) return error.response as Response;
+      if (isReady && LACKS_API.test(String(error))) throw new NoResponse('api', reasonOf(error));
       if (this.#open.get(name) === broker) this.#open.delete(name);
       await broker.disconnect();
       // A broker closes a connection whose SASL login has expired, and does not handle the request.

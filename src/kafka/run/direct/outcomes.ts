@@ -2,8 +2,14 @@
 import { API_ERROR } from 'kafka-ts';
 import { CallFailure, Refusal } from '../call-failure.ts';
 
-/** A broker that is stopping, starting or no longer the controller answers with these. */
-const PASSING: readonly number[] = [API_ERROR.NOT_CONTROLLER, API_ERROR.REQUEST_TIMED_OUT];
+/** Kafka's own client asks again after these. A broker that is stopping, starting or no longer the controller gives them. */
+const PASSING: readonly number[] = [
+  API_ERROR.NOT_CONTROLLER,
+  API_ERROR.REQUEST_TIMED_OUT,
+  API_ERROR.LEADER_NOT_AVAILABLE,
+  API_ERROR.NETWORK_EXCEPTION,
+  API_ERROR.THROTTLING_QUOTA_EXCEEDED,
+];
 const REFUSALS: readonly number[] = [
   API_ERROR.CLUSTER_AUTHORIZATION_FAILED,
   API_ERROR.TOPIC_AUTHORIZATION_FAILED,
@@ -18,8 +24,8 @@ export interface Outcome {
 
 /** A request has had no response. */
 export class NoResponse extends Error {
-  /** `login` means that the broker has refused the login, or has not proved who it is. */
-  readonly stage: 'connection' | 'login' | 'request';
+  /** `login` means that the broker has refused the login or has not proved who it is, and `api` that it lacks the call. */
+  readonly stage: 'connection' | 'login' | 'api' | 'request';
 
   constructor(stage: NoResponse['stage'], reason: string) {
     super(reason);
@@ -30,24 +36,28 @@ export class NoResponse extends Error {
 /** The cluster has not answered, but may well do so in a moment. */
 export class Unanswered extends CallFailure {}
 
+/** The cluster does not offer a call. */
+export class MissingApi extends Refusal {}
+
 export function errorText({ errorCode, errorMessage }: Outcome): string {
   const name = Object.entries(API_ERROR).find(([, code]) => code === errorCode)?.[0] ?? `error ${errorCode}`;
   return errorMessage ? `${name}: ${errorMessage.slice(0, MAX_MESSAGE_CHARS)}` : name;
 }
 
-/**
- * @param right The ACL that the call needs, as in `Alter on the cluster`.
- * @throws CallFailure for the first outcome that is an error
- */
-export function check(call: string, right: string, outcomes: readonly Outcome[]): void {
-  const failed = outcomes.find(({ errorCode }) => errorCode !== 0);
-  if (failed === undefined) return;
+/** @param right The ACL that the call needs, as in `Alter on the cluster`. */
+export function failureOf(call: string, right: string, failed: Outcome): CallFailure {
   const { errorCode } = failed;
   // The message of a controller's refusal is a dump of the request.
   if (REFUSALS.includes(errorCode))
-    throw new Refusal(
+    return new Refusal(
       call,
       `${errorText({ errorCode })}. The user of --command-config needs the ACL for ${right}`,
     );
-  throw new (PASSING.includes(errorCode) ? Unanswered : CallFailure)(call, errorText(failed));
+  return new (PASSING.includes(errorCode) ? Unanswered : CallFailure)(call, errorText(failed));
+}
+
+/** @throws CallFailure for the first outcome that is an error */
+export function check(call: string, right: string, outcomes: readonly Outcome[]): void {
+  const failed = outcomes.find(({ errorCode }) => errorCode !== 0);
+  if (failed !== undefined) throw failureOf(call, right, failed);
 }

@@ -1,11 +1,22 @@
-import { API } from 'kafka-ts';
+import { API, API_ERROR } from 'kafka-ts';
 import type { Edit } from '../admin.ts';
-import { CallFailure } from '../call-failure.ts';
+import { CallFailure, Refusal } from '../call-failure.ts';
 import { isList, type Entity } from '../throttle/settings.ts';
-import type { Brokers } from './brokers.ts';
-import { RESOURCE } from './listings.ts';
-import { check } from './outcomes.ts';
+import { NO_CONTROLLER, type Brokers } from './brokers.ts';
+import { check, errorText } from './outcomes.ts';
 
+/** Kafka's numbers for the kinds of things that have settings. */
+export const RESOURCE = { topics: 2, brokers: 4 } as const;
+/** Kafka's numbers for where the value of a setting comes from. */
+export const SOURCE = { broker: 2, builtIn: 5 };
+/** A broker closes the connection if a request has a longer value. */
+const MAX_VALUE_CHARS = 32_767;
+/** With these codes the cluster says that it will never take the setting. */
+const REFUSED: readonly number[] = [
+  API_ERROR.INVALID_CONFIG,
+  API_ERROR.POLICY_VIOLATION,
+  API_ERROR.INVALID_REQUEST,
+];
 /** Kafka's numbers for the ways to change a setting. */
 const OPERATION = { set: 0, delete: 1, append: 2, subtract: 3 };
 
@@ -26,15 +37,33 @@ export async function alterSettings(
   const to = isList(entity) ? brokers.seed : live.find(({ nodeId }) => String(nodeId) === entity.name);
   if (to === undefined) throw new CallFailure(call, 'it is down');
   const all = [...edits].flatMap(([name, edit]) => operationsFor(name, edit, isList(entity)));
-  // A request may name a setting only once. Entries are added first, so that a broker of the run is never without one.
+  // A request may name a setting only once. Entries are added first if both fit, so that a broker of the run is never without one.
   const isRemoval = ({ configOperation }: Operation): boolean => configOperation === OPERATION.subtract;
-  for (const configs of [all.filter((each) => !isRemoval(each)), all.filter(isRemoval)]) {
+  const parts = [all.filter((each) => !isRemoval(each)), all.filter(isRemoval)];
+  const lengths = [...edits.values()].map(
+    ({ value, seen }) => [value?.length ?? 0, seen?.length ?? 0] as const,
+  );
+  if (lengths.some(([next]) => next > MAX_VALUE_CHARS))
+    throw new Refusal(
+      call,
+      `its list of throttled replicas would pass Kafka's limit of ${MAX_VALUE_CHARS} characters. Make a plan with a lower --max-moves-per-broker`,
+    );
+  if (lengths.some(([next, last]) => next + last >= MAX_VALUE_CHARS)) parts.reverse();
+  for (const configs of parts) {
     if (configs.length === 0) continue;
     const resources = [{ resourceType: RESOURCE[entity.type], resourceName: entity.name, configs }];
-    const { responses } = await brokers.send(to, API.INCREMENTAL_ALTER_CONFIGS, {
-      resources,
-      validateOnly: false,
-    });
+    const { responses } = await brokers.send(
+      to,
+      API.INCREMENTAL_ALTER_CONFIGS,
+      { resources, validateOnly: false },
+      NO_CONTROLLER,
+    );
+    const refused = responses.find(({ errorCode }) => REFUSED.includes(errorCode));
+    if (refused !== undefined)
+      throw new Refusal(
+        call,
+        `${errorText(refused).replace(/\.$/, '')}. If this cluster has no throttles, add --no-throttle to copy at full speed`,
+      );
     check(call, `AlterConfigs on the ${isList(entity) ? 'topics' : 'cluster'}`, responses);
   }
 }

@@ -3,7 +3,7 @@ import { reversed, topicsOf, type Move, type Steps } from '../../steps.ts';
 import { brokersText, listed } from '../../words.ts';
 import type { Admin } from '../admin.ts';
 import type { Cluster } from './cluster.ts';
-import { CallFailure } from '../call-failure.ts';
+import { CallFailure, NO_TOPIC } from '../call-failure.ts';
 import type { Neighbours } from '../throttle/neighbours.ts';
 import { flightOf } from '../partition-progress.ts';
 
@@ -19,6 +19,8 @@ export class FullPolls {
   isInFlight = false;
   /** The result of the last full poll. */
   last: Cluster | null = null;
+  /** The brokers of the moves. */
+  readonly planBrokers: ReadonlySet<number>;
   readonly #admin: Admin;
   readonly #neighbours: Neighbours;
   readonly #note: (text: string) => void;
@@ -40,7 +42,8 @@ export class FullPolls {
     this.#note = note;
     this.#moves = new Map(moves.map((move) => [nameOf(move), move]));
     this.#topics = new Set(topicsOf(moves));
-    this.#brokers = new Set(moves.flatMap(({ from, to }) => [...from, ...to]));
+    this.planBrokers = new Set(moves.flatMap(({ from, to }) => [...from, ...to]));
+    this.#brokers = new Set(this.planBrokers);
   }
 
   /**
@@ -53,11 +56,11 @@ export class FullPolls {
     const moving = justRead ?? (await this.#admin.reassignments());
     this.isInFlight = this.inFlight({ moving }).length > 0;
     const topics = await this.#admin.topics(wanted?.filter((name) => this.#topics.has(name)));
-    const settings = await this.#admin.brokers();
+    const settings = await this.#admin.brokers(this.planBrokers);
     if (settings.brokers !== null) this.#compareBrokers(settings.brokers);
     this.#emptyPolls = topics.size === 0 ? this.#emptyPolls + 1 : 0;
     if (this.#emptyPolls > 0 && this.#emptyPolls < POLLS_TO_MISS)
-      throw new CallFailure(this.#admin.names.topics, 'it lists no topic');
+      throw new CallFailure(this.#admin.names.topics, NO_TOPIC);
     const missing = (wanted ?? [...this.#topics]).filter(
       (name) => this.#topics.has(name) && !topics.has(name),
     );

@@ -11,7 +11,7 @@ import { CallFailure } from '../call-failure.ts';
 const TURNS = ['moving', 'brokers', 'moving', 'topics', 'moving', 'sizes'] as const;
 /** How many readings of the sizes it takes to measure how fast producers write. */
 const READINGS_FOR_SPEED = 2;
-/** With fast calls, the sizes are read at most this often. Over a shorter time, the speed of producers would be that of a burst. */
+/** The sizes are read at most this often. Over a shorter time, the speed of producers would be that of a burst. */
 const SIZES_EVERY_MS = 10_000;
 
 /** A step that only waits, with the state of the cluster that it expects meanwhile. */
@@ -38,7 +38,6 @@ export type Finding =
  */
 export class QuickPolls {
   readonly #context: Context;
-  readonly #turns: readonly (typeof TURNS)[number][];
   #count = 0;
   /** The moves that have reached their targets, according to the last list of reassignments. */
   #arrived: readonly Move[] = [];
@@ -47,15 +46,7 @@ export class QuickPolls {
   #sizesAtMs = -Infinity;
 
   constructor(context: Context) {
-    const { admin } = context;
-    const lacks = {
-      moving: false,
-      topics: false,
-      brokers: !admin.hasSettings,
-      sizes: !admin.hasSizes,
-    };
     this.#context = context;
-    this.#turns = TURNS.filter((turn) => !lacks[turn]);
   }
 
   async next(waiting: Waiting): Promise<Finding> {
@@ -73,10 +64,10 @@ export class QuickPolls {
   }
 
   #nextTurn(): (typeof TURNS)[number] {
-    const { admin, clock } = this.#context;
-    const turn = this.#turns[this.#count++ % this.#turns.length]!;
+    const { clock } = this.#context;
+    const turn = TURNS[this.#count++ % TURNS.length]!;
     if (turn !== 'sizes') return turn;
-    if (admin.isFast && clock.now() - this.#sizesAtMs < SIZES_EVERY_MS) return 'moving';
+    if (clock.now() - this.#sizesAtMs < SIZES_EVERY_MS) return 'moving';
     this.#sizesAtMs = clock.now();
     return turn;
   }
@@ -117,8 +108,8 @@ export class QuickPolls {
   }
 
   async #brokers({ cluster, moving, blocked }: Waiting): Promise<Finding> {
-    const now = { ...cluster, ...(await this.#context.admin.brokers()) };
-    const { throttles } = this.#context;
+    const { admin, fullPolls, throttles } = this.#context;
+    const now = { ...cluster, ...(await admin.brokers(fullPolls.planBrokers)) };
     const moves = [...moving, ...blocked].filter((move) => partitionIn(cluster, move) !== undefined);
     const textOf = (each: Cluster): string =>
       JSON.stringify([

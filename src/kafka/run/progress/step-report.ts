@@ -107,7 +107,7 @@ export class StepReport {
     const isStalled =
       text !== '' && nowMs - this.#situation.sinceMs >= options.stallTimeoutMs && !this.#hasGained(nowMs);
     // Only a fresh measurement can show that the other reassignment has stalled too.
-    const awaitsSizes = waitsForCopies && logDirs === undefined && this.#context.admin.hasSizes;
+    const awaitsSizes = waitsForCopies && logDirs === undefined;
     if (!isStalled || awaitsSizes) return;
     const left = this.#samples.at(-1)?.left ?? 0;
     throw new EvenkeelError(

@@ -8,7 +8,7 @@ import { confirmTopic, runTopicCommand, topicArguments } from './topic-command.t
 /** Returns a client that starts one of Kafka's tools for each call. */
 export function toolClient(options: ClientOptions): KafkaClient {
   return {
-    list: (wanted, mayHaveNoTopic) => listWithTools(options, wanted, mayHaveNoTopic),
+    list: (wanted, leniency) => listWithTools(options, wanted, leniency),
     async writeTopic(name, topic, configs) {
       const tools = findTools(options, []);
       await runTopicCommand(tools, topicArguments(name, topic, configs));

@@ -1,5 +1,9 @@
+import { readBrokerConfigs } from '../../input/broker-configs.ts';
+import { readBrokers } from '../../input/brokers.ts';
+import { readLogDirs } from '../../input/log-dirs.ts';
+import { readTopics } from '../../input/topics.ts';
 import { CallFailure } from '../call-failure.ts';
-import type { ClientOptions } from '../client.ts';
+import type { ClientOptions, Leniency, Survey } from '../client.ts';
 import { doWithout, isOptional, LISTINGS, type ListingName } from '../listings.ts';
 import { explained } from './failures.ts';
 import { findTools } from './tools.ts';
@@ -16,8 +20,8 @@ const ARGUMENTS: Record<ListingName, readonly string[]> = {
 export async function listWithTools(
   options: ClientOptions,
   wanted: readonly ListingName[],
-  mayHaveNoTopic: boolean,
-): Promise<Map<ListingName, string>> {
+  { mayHaveNoTopic = false, mayHaveFlaws = false }: Leniency,
+): Promise<Survey> {
   const needed = wanted.filter((name) => !isOptional(name)).map((name) => LISTINGS[name].tool);
   const tools = findTools(options, needed);
   const texts = new Map<ListingName, string>();
@@ -40,5 +44,13 @@ export async function listWithTools(
           : explained(result, call, texts.size > 0);
     doWithout(name, new CallFailure(call.tool, reason), options.note);
   }
-  return texts;
+  const survey: Survey = { texts };
+  for (const [name, text] of texts) {
+    const source = `the cluster's listing (${LISTINGS[name].tool})`;
+    if (name === 'topics') survey.topics = readTopics(text, source, { mayBeMoving: true, mayHaveFlaws });
+    if (name === 'brokers') survey.brokers = readBrokers(text, source);
+    if (name === 'logDirs') survey.logDirs = readLogDirs(text, source);
+    if (name === 'configs') survey.configs = readBrokerConfigs(text);
+  }
+  return survey;
 }

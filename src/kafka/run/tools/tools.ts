@@ -43,12 +43,6 @@ export interface FoundTools extends Tools {
   commandOf(tool: Tool, args: readonly string[]): string[];
 }
 
-/** Whether any of Kafka's tools is at hand. */
-export function hasTools(options: ClientOptions): boolean {
-  const tools = findTools(options, []);
-  return TOOLS.some((tool) => tools.has(tool));
-}
-
 /**
  * Finds the tools of Apache Kafka, which end in `.sh` or `.bat`, or those of Confluent.
  * @throws EvenkeelError `not_found`

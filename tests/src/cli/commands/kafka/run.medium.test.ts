@@ -200,7 +200,7 @@ describe('with --bootstrap-server', () => {
       const { code, out, note } = await kafka(...args, '--out', at('new'));
       expect([code, note, calls()]).toEqual([
         0,
-        expect.stringMatching(/^note: using Kafka's tools\. --via direct .*\n$/),
+        '',
         [
           'kafka-topics.sh|--bootstrap-server|k:1|--describe|--command-config|c',
           'kafka-broker-api-versions.sh|--bootstrap-server|k:1|--command-config|c',
@@ -218,13 +218,14 @@ describe('with --bootstrap-server', () => {
   );
 
   it.each<[string[], Record<string, string>, RegExp]>([
-    [[], { PATH: 'kafka home/bin' }, /^note: using Kafka's tools/],
+    [[], { KAFKA_BIN: 'kafka home' }, /^$/],
     [['--via', 'tools'], { PATH: 'kafka home/bin', KAFKA_VIA: 'direct' }, /^$/],
     [[], { KAFKA_BIN: 'kafka home', KAFKA_VIA: 'tools' }, /^$/],
     [['--via', 'tools'], {}, /cannot find kafka-topics in the PATH/],
     [[], { KAFKA_BIN: 'nowhere' }, /cannot find kafka-topics in .*--via direct/],
     // Only the direct way reads the file itself.
     [[], {}, /no such file: c/],
+    [[], { PATH: 'kafka home/bin' }, /no such file: c/],
     [['--via', 'direct'], { KAFKA_BIN: 'kafka home' }, /no such file: c/],
     [[], { PATH: 'kafka home/bin', KAFKA_VIA: 'direct' }, /no such file: c/],
     [[], { KAFKA_VIA: 'java' }, /KAFKA_VIA=java is invalid/],

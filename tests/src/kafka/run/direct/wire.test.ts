@@ -26,6 +26,8 @@ import {
 const REASSIGN = 'AlterPartitionReassignments';
 const ALTER = 'IncrementalAlterConfigs';
 const WORKSPACE = { checkLock() {} } as Workspace;
+const ALL = new Set([1, 2, 3, 4, 5, 6]);
+const IN_FLIGHT = recorded('ListPartitionReassignments', 'a move in flight');
 const MOVE = { topic: 'orders', partition: 0, from: [1, 2, 3], to: [6, 2, 1] };
 
 /** Returns a client of a cluster that gives these answers, and the requests that it gets. */
@@ -54,9 +56,10 @@ it("kafka plan writes the plan that Kafka's tools gave, and can read its listing
   const calls = recordingsIn('plan-calls.jsonl');
   const ports = new Map<number, number>();
   for (const broker of new Set(calls.map((call) => call.broker))) {
+    // Every broker gives the same metadata, and passes calls on to the controller.
+    const isOwn = (call: Recording) => call.broker === broker || /Metadata|Reassignments/.test(call.api);
     const answer = (request: string) =>
-      calls.find((each) => each.broker === broker && withoutId(each.request) === withoutId(request))!
-        .response;
+      calls.find((each) => isOwn(each) && withoutId(each.request) === withoutId(request))!.response;
     ports.set(broker, await listen((request) => withPorts(answer(request), (id) => ports.get(id)!)));
   }
   const home = mkdtempSync(join(tmpdir(), 'evenkeel-kafka-'));
@@ -153,7 +156,7 @@ describe('a change', () => {
 
 describe('a read', () => {
   it('shows a move in flight', async () => {
-    const { admin } = await playing(recorded('ListPartitionReassignments', 'a move in flight'));
+    const { admin } = await playing(IN_FLIGHT);
     expect([...(await admin.reassignments())]).toEqual([
       ['orders-0', { origin: [2, 1, 3], target: [6, 2, 1] }],
     ]);
@@ -161,23 +164,25 @@ describe('a read', () => {
 
   it('shows rates and cordons', async () => {
     const withRates = await (
-      await playing(recorded('DescribeConfigs', 'a broker with rates'))
-    ).admin.brokers();
+      await playing(recorded('DescribeConfigs', 'a broker with rates'), IN_FLIGHT)
+    ).admin.brokers(ALL);
     expect([withRates.brokers!.get(1)!.size, withRates.cordoned]).toEqual([2, []]);
     const underDefault = await (
-      await playing(recorded('DescribeConfigs', 'a broker under a default rate'))
-    ).admin.brokers();
+      await playing(recorded('DescribeConfigs', 'a broker under a default rate'), IN_FLIGHT)
+    ).admin.brokers(ALL);
     expect(underDefault.brokers!.get(1)!.size).toBe(0);
     expect(
-      (await (await playing(recorded('DescribeConfigs', 'a cordoned broker'))).admin.brokers()).cordoned,
+      (await (await playing(recorded('DescribeConfigs', 'a cordoned broker'), IN_FLIGHT)).admin.brokers(ALL))
+        .cordoned,
     ).toContain(5);
   });
 
   it('shows a broker that is down, with its rack', async () => {
     const { client } = await playing(recorded('DescribeCluster', 'broker 6 is fenced'));
-    expect((await client.list(['brokers'], false)).get('brokers')).toContain(
-      '(id: 6 rack: c isFenced: true)',
-    );
+    const { brokers, texts } = await client.list(['brokers'], {});
+    expect(brokers!.racks.get(6)).toBe('c');
+    expect(brokers!.live).not.toContain(6);
+    expect(texts.get('brokers')).toContain('(id: 6 rack: c isFenced: true)');
   });
 
   it('names the ACL for the sizes, and for the reassignments', async () => {
@@ -194,7 +199,7 @@ describe('a read', () => {
   it('ends at an interrupt, although the broker stays silent', async () => {
     const { admin, controller, requests } = await playing();
     const read = admin.reassignments().catch(String);
-    await expect.poll(() => requests.length, { timeout: 60_000 }).toBe(3);
+    await expect.poll(() => requests.at(-1), { timeout: 60_000 }).toBe(withoutId(IN_FLIGHT.request));
     controller.abort(new Error('interrupted'));
     expect(await read).toContain('interrupted');
   });

@@ -1,0 +1,75 @@
+// Asks the cluster for the inputs of a plan.
+import { inFlightNotes } from '../../input/describe.ts';
+import { logDirsOf } from '../../input/log-dirs.ts';
+import { nameOf, partitionsOf, without, type Partition } from '../../model.ts';
+import { brokersListing, topicsText } from '../../output/listings.ts';
+import { CallFailure, NO_TOPIC } from '../call-failure.ts';
+import type { Leniency, Survey } from '../client.ts';
+import type { ListingName } from '../listings.ts';
+import type { Brokers } from './brokers.ts';
+import { describeConfigs, describeLogDirs, listBrokers } from './describe-brokers.ts';
+import { describeTopics, eligibleLeaders, reassignmentsIn, type Flights } from './describe-topics.ts';
+import { MissingApi } from './outcomes.ts';
+
+type Lister = (
+  brokers: Brokers,
+  survey: Survey,
+  how: Leniency & { note: (text: string) => void },
+) => Promise<void>;
+
+/** Each adds one listing to the survey. */
+export const LISTERS: Record<ListingName, Lister> = {
+  async topics(brokers, survey, { mayHaveNoTopic, note }) {
+    const flights = await reassignmentsIn(brokers).catch((error: unknown): Flights => {
+      if (!(error instanceof MissingApi)) throw error;
+      note('this cluster cannot list its reassignments, so any that are in flight are unknown');
+      return new Map();
+    });
+    const { topics: all, settings, unread } = await describeTopics(brokers, null);
+    for (const failure of unread.values()) note(`${failure.message}. So that topic is left out`);
+    if (all.length === 0 && mayHaveNoTopic === true) return;
+    if (all.length === 0) throw new CallFailure('describing the topics', NO_TOPIC);
+    const atTarget = (row: Partition): Partition => {
+      const flight = flights.get(nameOf(row));
+      if (flight === undefined) return row;
+      const { addingReplicas: adding, removingReplicas: removing } = flight;
+      return { ...row, replicas: without(row.replicas, removing), adding, removing };
+    };
+    const topics = all.map((topic) => ({ ...topic, partitions: topic.partitions.map(atTarget) }));
+    const eligible = await eligibleLeaders(brokers, topics);
+    const notes = inFlightNotes(
+      partitionsOf(topics)
+        .filter(({ adding }) => adding)
+        .map(nameOf),
+    );
+    survey.topics = {
+      topics,
+      liveBrokers: null,
+      withOfflineReplicas: [],
+      ...(eligible.size > 0 && { eligibleLeaders: eligible }),
+      notes,
+    };
+    survey.texts.set('topics', topicsText(survey.topics, settings));
+  },
+  async brokers(brokers, survey) {
+    const all = await listBrokers(brokers);
+    const failed = all.filter(({ error }) => error !== undefined).map(({ id }) => id);
+    survey.brokers = {
+      source: 'the cluster',
+      live: all.filter(({ isFenced }) => !isFenced).map(({ id }) => id),
+      racks: new Map(all.map(({ id, rack }) => [id, rack || null])),
+      ...(failed.length > 0 && { failed }),
+    };
+    survey.texts.set('brokers', brokersListing(all));
+  },
+  async logDirs(brokers, survey) {
+    const rows = await describeLogDirs(brokers, {});
+    survey.logDirs = logDirsOf(rows);
+    survey.texts.set('logDirs', `${JSON.stringify({ brokers: rows, version: 1 })}\n`);
+  },
+  async configs(brokers, survey) {
+    // A broker that does not answer gets no new replica anyway, so its cordon does not matter.
+    const { live = [], failed = [] } = survey.brokers ?? {};
+    survey.configs = await describeConfigs(brokers, new Set(without(live, failed)));
+  },
+};
