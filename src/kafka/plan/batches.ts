@@ -1,5 +1,5 @@
 import type { Brokers } from '../brokers.ts';
-import { groupBy, nameOf, type Sizes } from '../model.ts';
+import { add, groupBy, nameOf, type Replicas, type Sizes } from '../model.ts';
 import { changesLeader, copiesOf, type Change } from './change.ts';
 
 export const DEFAULT_MOVES_PER_BROKER = 10;
@@ -13,6 +13,11 @@ export const DEFAULT_BYTES_PER_BROKER = 50_000_000_000;
  * takes at most 10,000 records in one request.
  */
 const MAX_BATCH_PARTITIONS = 1_000;
+/**
+ * The most characters that one batch may add to a topic's list of throttled replicas. Kafka takes 32,767 in a setting,
+ * and a run may list the next batch before it removes the last.
+ */
+const MAX_LIST_CHARACTERS = 16_383;
 
 /** The reasons for a batch, in the order in which their batches run. */
 const NEEDS = ['repair', 'drain', 'level'] as const;
@@ -52,7 +57,7 @@ export function divideIntoBatches(
   return NEEDS.flatMap((need) =>
     KINDS.flatMap((kind) => {
       const own = groups.get(`${need} ${kind}`) ?? [];
-      const parts = kind === 'reorder' ? inChunks(own) : inPhases(own, need, limits);
+      const parts = kind === 'reorder' ? packReorders(own) : inPhases(own, need, limits);
       return parts.map((part): Batch => ({ need, kind, changes: part }));
     }),
   );
@@ -63,6 +68,18 @@ export function inChunks<Item>(items: readonly Item[]): Item[][] {
   return Array.from({ length: Math.ceil(items.length / MAX_BATCH_PARTITIONS) }, (_, i) =>
     items.slice(i * MAX_BATCH_PARTITIONS, (i + 1) * MAX_BATCH_PARTITIONS),
   );
+}
+
+/** A change of order needs no throttle, but the rollback of a dropped replica does. */
+function packReorders(changes: readonly Change[]): Change[][] {
+  const drops = changes.some(({ partition, to }) => to.length < partition.replicas.length);
+  return drops ? packFirstFit([], changes, { maxMovesPerBroker: Infinity }) : inChunks(changes);
+}
+
+/** Returns the most characters that the change or its rollback adds to a list of throttled replicas. */
+function listCharactersOf({ partition: { partition, replicas }, to }: Change): number {
+  const lengthOf = (ids: Replicas): number => ids.map((id) => `${partition}:${id},`).join('').length;
+  return Math.max(lengthOf(replicas), lengthOf(to));
 }
 
 function needOf({ partition: { replicas, state }, to }: Change, { live, removed }: Brokers): Batch['need'] {
@@ -115,6 +132,8 @@ function packFirstFit(begun: readonly Change[], changes: readonly Change[], limi
     sizes,
   } = limits;
   const batches: Change[][] = [];
+  /** For each batch, the characters in the list of each topic. */
+  const lists: Map<string, number>[] = [];
   const usages = new Map<number, Usage>();
   const usageOf = (id: number): Usage => usages.get(id) ?? usages.set(id, new Usage()).get(id)!;
   const fits = (at: number, usage: Usage, bytes: number): boolean => {
@@ -131,15 +150,20 @@ function packFirstFit(begun: readonly Change[], changes: readonly Change[], limi
   const queue = [...begun.map(sized), ...changes.map(sized).sort((a, b) => a.size - b.size)];
   queue.forEach(({ change, size }, i) => {
     const shares = splitByBroker(change, size, usageOf);
+    const { topic } = change.partition;
+    const characters = listCharactersOf(change);
+    const overflows = (at: number): boolean =>
+      at < lists.length && (lists[at]!.get(topic) ?? 0) + characters > MAX_LIST_CHARACTERS;
     let at = 0;
     if (i >= begun.length) {
       for (const { usage, bytes } of shares) {
         while (!fits(usage.firstOpen, usage, Math.min(bytes, size))) usage.firstOpen++;
         at = Math.max(at, usage.firstOpen);
       }
-      while (shares.some(({ usage, bytes }) => !fits(at, usage, bytes))) at++;
+      while (overflows(at) || shares.some(({ usage, bytes }) => !fits(at, usage, bytes))) at++;
     }
     (batches[at] ??= []).push(change);
+    add((lists[at] ??= new Map()), topic, characters);
     for (const { usage, bytes } of shares) {
       usage.moves[at] = (usage.moves[at] ?? 0) + 1;
       usage.bytes[at] = (usage.bytes[at] ?? 0) + bytes;
