@@ -1,15 +1,17 @@
 import type { LogDirs } from '../../input/log-dirs.ts';
 import { nameOf, without } from '../../model.ts';
-import type { Move } from '../../steps.ts';
+import type { Move, Step } from '../../steps.ts';
 
 /** The time left is estimated from the speed over this period, so that the estimate soon follows a change. */
 const SPEED_WINDOW_MS = 30 * 60_000;
+/** The most time that a batch is taken to spend on calls and polls. */
+const MOST_OVERHEAD_MS = 60_000;
 
 /** How far a run has come. */
 export interface Progress {
   /** The bytes of the whole run, or `null` without sizes. The total grows as producers write. */
   readonly bytes: { readonly copied: number; readonly total: number } | null;
-  /** The estimated time left, or `null` until a speed has been measured. */
+  /** The estimated time left, or `null` until a speed or a batch has been measured. */
   readonly leftMs: number | null;
 }
 
@@ -27,6 +29,22 @@ export class ByteMeter {
   /** The total and the remaining bytes of each partition, keyed by its name. */
   readonly #counts = new Map<string, { readonly total: number; readonly left: number }>();
   #samples: { readonly atMs: number; readonly left: number }[] = [];
+  readonly #receivers = new Set<number>();
+  /** The step in flight if it copies, with the number of such batches after it. */
+  #batch: { readonly sinceMs: number; readonly ahead: number; readonly rate: number } | null = null;
+  readonly #durationsMs: number[] = [];
+
+  /** Notes that the first of the remaining steps begins, with a throttle of `rate` bytes a second. */
+  begin(steps: readonly Step[], sinceMs: number, rate: number): void {
+    const batches = steps.filter(({ kind }) => kind === 'copy' || kind === 'restore');
+    this.#batch = batches[0] === steps[0] ? { sinceMs, ahead: batches.length - 1, rate } : null;
+  }
+
+  end(nowMs: number): void {
+    if (this.#batch !== null) this.#durationsMs.push(nowMs - this.#batch.sinceMs);
+    this.#batch &&= { ...this.#batch, sinceMs: nowMs };
+    this.sample(nowMs);
+  }
 
   /**
    * Updates the byte counts of moves that have not ended. Returns their new replicas that are behind, the
@@ -41,6 +59,7 @@ export class ByteMeter {
         broker,
         bytes: size - (replicas.get(broker)?.get(name) ?? 0),
       }));
+      for (const { broker } of own) this.#receivers.add(broker);
       this.#counts.set(name, { total: size * own.length, left: sum(own.map(({ bytes }) => bytes)) });
       return own;
     });
@@ -65,15 +84,24 @@ export class ByteMeter {
     const counts = [...this.#counts.values()];
     const total = sum(counts.map((count) => count.total));
     const left = sum(counts.map((count) => count.left));
-    if (total === 0) return { bytes: null, leftMs: null };
+    if (counts.length === 0) return { bytes: null, leftMs: null };
     this.#samples.push({ atMs: nowMs, left });
     while (this.#samples.length > 2 && this.#samples[1]!.atMs < nowMs - SPEED_WINDOW_MS)
       this.#samples.shift();
     const first = this.#samples[0]!;
-    const gained = first.left - left;
+    const { sinceMs = nowMs, ahead = 0, rate = 0 } = this.#batch ?? {};
+    const durations = this.#durationsMs;
+    const overheadMs = durations.length === 0 ? 0 : Math.min(MOST_OVERHEAD_MS, ...durations);
+    // Small batches spend their time on calls and polls, and so say less about the speed than the throttle does.
+    const areSmall = 2 * overheadMs * durations.length > sum(durations) + nowMs - sinceMs;
+    const allowed = areSmall ? (rate * this.#receivers.size) / 1_000 : 0;
+    const speed = Math.max(allowed, (first.left - left) / (nowMs - first.atMs || Infinity));
+    const batchMs = areSmall ? sum(durations) / durations.length : overheadMs;
+    const leftMs = Math.max(speed > 0 ? left / speed : 0, ahead * batchMs);
+    const isKnown = leftMs > 0 && (speed > 0 || left === 0);
     return {
-      bytes: { copied: total - left, total },
-      leftMs: gained > 0 && left > 0 ? Math.round((left * (nowMs - first.atMs)) / gained) : null,
+      bytes: total === 0 ? null : { copied: total - left, total },
+      leftMs: isKnown ? Math.round(leftMs) : null,
     };
   }
 }
