@@ -38,6 +38,7 @@ export { findTools } from './run/tools/tools.ts';
 export type { RunResult } from './run/ending/result.ts';
 export { openWorkspace } from './run/directory/workspace.ts';
 export { DEFAULT_THROTTLE_BYTES, reversePlan, type Step, type Steps } from './steps.ts';
+export type { Disk } from './input/log-dirs.ts';
 export type { Capacities } from './plan/capacity.ts';
 export type { RackFigures } from './racks.ts';
 export { topicArguments } from './run/tools/topic-command.ts';

@@ -21,6 +21,18 @@ export type BrokerLogDirs = z.output<typeof DOCUMENT>['brokers'][number];
 /** Redpanda lists tiered storage as one more directory, such as `remote://bucket`. */
 const REMOTE = /^(?!file:)[a-z][a-z\d+.-]+:\/\//i;
 
+/**
+ * Directories whose free space differs by less than this share of their size count as one volume. Kafka does not name
+ * volumes, and producers write between its looks at two directories.
+ */
+const SAME_VOLUME = 0.001;
+
+/** The size and the free space of a broker's volumes together. */
+export interface Disk {
+  readonly totalBytes: number;
+  readonly usableBytes: number;
+}
+
 /** What the log directories of the brokers hold. */
 export interface LogDirs {
   /**
@@ -32,6 +44,8 @@ export interface LogDirs {
   readonly replicas: ReadonlyMap<number, Sizes>;
   /** The paths of each broker's directories. */
   readonly paths: ReadonlyMap<number, readonly string[]>;
+  /** The disk of each broker that tells the space of all its working directories. */
+  readonly disks: ReadonlyMap<number, Disk>;
   /** The brokers with a directory that reports an error. */
   readonly failed: ReadonlySet<number>;
   readonly notes: readonly Note[];
@@ -55,6 +69,7 @@ export function logDirsOf(brokers: readonly BrokerLogDirs[]): LogDirs {
   const sizes = new Map<string, number>();
   const replicas = new Map<number, Sizes>();
   const paths = new Map<number, string[]>();
+  const disks = new Map<number, Disk>();
   const failed = new Set<number>();
   const remote = new Set<string>();
   for (const { broker, logDirs: listed } of brokers) {
@@ -72,8 +87,28 @@ export function logDirsOf(brokers: readonly BrokerLogDirs[]): LogDirs {
       broker,
       logDirs.flatMap(({ logDir: path }) => path ?? []),
     );
-    if (logDirs.some(({ error }) => (error ?? '') !== '')) failed.add(broker);
+    const working = logDirs.filter(({ error }) => (error ?? '') === '');
+    if (working.length < logDirs.length) failed.add(broker);
+    const disk = diskOf(working);
+    if (disk !== null) disks.set(broker, disk);
   }
   const why = "the sizes leave out tiered storage, which takes no space on the brokers' disks";
-  return { sizes, replicas, paths, failed, notes: noteOn('remote_ignored', why, [...remote].sort()) };
+  return { sizes, replicas, paths, disks, failed, notes: noteOn('remote_ignored', why, [...remote].sort()) };
+}
+
+/** Adds up the volumes of these directories, or returns `null` if the space of one is unknown. */
+function diskOf(directories: BrokerLogDirs['logDirs']): Disk | null {
+  const spaces = directories
+    .map(({ totalBytes, usableBytes }) => ({ totalBytes: totalBytes ?? -1, usableBytes: usableBytes ?? -1 }))
+    .sort((a, b) => a.usableBytes - b.usableBytes || b.totalBytes - a.totalBytes);
+  if (spaces.length === 0 || spaces.some((each) => each.totalBytes <= 0 || each.usableBytes < 0)) return null;
+  return spaces
+    .filter(
+      ({ totalBytes, usableBytes }, i) =>
+        i === 0 || usableBytes - spaces[i - 1]!.usableBytes >= totalBytes * SAME_VOLUME,
+    )
+    .reduce((a, b) => ({
+      totalBytes: a.totalBytes + b.totalBytes,
+      usableBytes: a.usableBytes + b.usableBytes,
+    }));
 }

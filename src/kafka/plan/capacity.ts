@@ -1,6 +1,7 @@
 import { EvenkeelError } from '../../errors.ts';
 import { bytesText } from '../../platform/text/byte-sizes.ts';
 import type { Brokers } from '../brokers.ts';
+import type { Disk } from '../input/log-dirs.ts';
 import {
   add,
   ascending,
@@ -18,10 +19,12 @@ import type { Batch } from './batches.ts';
 import { lacksSize } from './change.ts';
 
 /**
- * A note names a broker without a stated capacity if its bytes grow by this factor, and exceed those of
+ * A note names a broker whose space is unknown if its bytes grow by this factor, and exceed those of
  * today's fullest broker.
  */
 const NOTABLE_GROWTH = 1.25;
+/** The share of a disk that a plan leaves free, since producers go on writing. */
+const RESERVE = 0.1;
 /** The end of a refusal, which a plan of the repairs alone leaves out when it quotes one. */
 export const NOT_WRITTEN = '. No plan was written';
 
@@ -33,6 +36,8 @@ export type Capacities = ReadonlyMap<number | null, number>;
 
 export interface CapacityOptions {
   readonly capacity?: Capacities | undefined;
+  /** The disks that Kafka has reported. Each limits its broker, unless `capacity` covers that broker. */
+  readonly disks?: ReadonlyMap<number, Disk> | undefined;
   readonly sizes?: Sizes | undefined;
   /**
    * The sizes of the replicas in each broker's log directories, which may include partitions that the listing
@@ -49,7 +54,12 @@ export interface DiskUse {
   readonly peak: number;
   readonly batch: number;
   readonly end: number;
+  /** The broker's `--capacity`. */
   readonly capacity: number | null;
+  /** The disk that limits a broker without a `capacity`. */
+  readonly disk: Disk | null;
+  /** The most bytes that either of the two allows, or `Infinity` if both are unknown. */
+  readonly limit: number;
 }
 
 /**
@@ -65,33 +75,37 @@ export function checkCapacityOptions({ capacity, sizes }: CapacityOptions, { liv
   );
   if (unknown.length > 0)
     throw invalid(
-      `--capacity names ${brokersText(unknown)}, but the live brokers are ${listed(ascending(live))}`,
+      `--capacity names ${brokersText(unknown)}, but the live brokers are ${ascending(live).join(', ')}`,
     );
 }
 
 /**
  * Simulates the brokers' disk use through the batches. It assumes the worst case, in which all new copies of
  * a batch are complete before any old one is deleted.
- * @throws EvenkeelError `refused`, with the figures, if a copy would exceed a capacity
+ * @throws EvenkeelError `refused`, with the figures, if a copy would exceed a broker's limit
  */
 export function checkedDiskUse(
   listing: Listing,
   batches: readonly Batch[],
   options: CapacityOptions,
 ): DiskUse[] {
-  const { sizes, capacity } = options;
+  const { sizes, capacity, disks, onDisk } = options;
   if (sizes === undefined) return [];
   const capacityOf = (id: number): number | null => capacity?.get(id) ?? capacity?.get(null) ?? null;
   const all = partitionsOf(listing.topics);
-  const now = bytesNow(all, sizes, options.onDisk);
+  const now = bytesNow(all, sizes, onDisk);
   const bytes = new Map(now);
   const peaks = new Map<number, Pick<DiskUse, 'peak' | 'batch'>>();
   const unsized = new Set<string>();
-  batches.forEach(({ changes }, i) => {
+  /** The brokers that get a copy which does not replace a dead replica. */
+  const canWait = new Set<number>();
+  batches.forEach(({ kind, changes }, i) => {
     for (const change of changes) {
       const name = nameOf(change.partition);
       for (const id of without(change.to, change.partition.replicas)) {
-        if (capacityOf(id) !== null && lacksSize(change, sizes)) unsized.add(name);
+        if (kind !== 'restore') canWait.add(id);
+        const needsSize = capacityOf(id) !== null || (kind !== 'restore' && disks?.has(id) === true);
+        if (needsSize && lacksSize(change, sizes)) unsized.add(name);
         add(bytes, id, sizes.get(name) ?? 0);
         if (bytes.get(id)! > (peaks.get(id)?.peak ?? -1))
           peaks.set(id, { peak: bytes.get(id)!, batch: i + 1 });
@@ -102,25 +116,40 @@ export function checkedDiskUse(
   });
   if (unsized.size > 0)
     throw invalid(
-      `--capacity cannot be checked, since --log-dirs lacks partitions that the plan copies: ${listed([...unsized])}`,
+      `the space on the disks cannot be checked, since the plan copies partitions of unknown size: ${listed([...unsized])}. List all log directories again, or leave those topics out with --exclude`,
     );
-  const uses = ascending(peaks.keys()).map((id): DiskUse => ({
-    id,
-    now: now.get(id) ?? 0,
-    ...peaks.get(id)!,
-    end: bytes.get(id)!,
-    capacity: capacityOf(id),
-  }));
+  const uses = ascending(peaks.keys()).map((id): DiskUse => {
+    const use = {
+      id,
+      now: now.get(id) ?? 0,
+      ...peaks.get(id)!,
+      end: bytes.get(id)!,
+      capacity: capacityOf(id),
+    };
+    const disk = disks?.get(id);
+    if (use.capacity !== null || disk === undefined)
+      return { ...use, disk: null, limit: use.capacity ?? Infinity };
+    const stored = [...(onDisk?.get(id)?.values() ?? [])].reduce((total, size) => total + size, 0);
+    return { ...use, disk, limit: stored + roomOn(disk, use.end <= use.now || !canWait.has(id)) };
+  });
   checkSizesAreKnown(
     listing,
     sizes,
     uses.filter((use) => use.capacity !== null),
   );
-  // A broker that is already above its capacity may still get copies, as long as it does not grow beyond
+  // A broker that is already above its limit may still get copies, as long as it does not grow beyond
   // today's use.
-  const over = uses.filter((use) => use.peak > Math.max(use.capacity ?? Infinity, use.now));
+  const over = uses.filter((use) => use.peak > Math.max(use.limit, use.now));
   if (over.length > 0) throw new EvenkeelError('refused', refusalText(over));
   return uses;
+}
+
+/**
+ * Returns the bytes that a plan may add to a disk.
+ * @param mayUseReserve Whether the plan only repairs there, or leaves the disk no fuller. Refusing that would be the greater risk.
+ */
+function roomOn({ totalBytes, usableBytes }: Disk, mayUseReserve: boolean): number {
+  return Math.max(usableBytes - Math.round(totalBytes * RESERVE), mayUseReserve ? usableBytes / 2 : 0);
 }
 
 /**
@@ -148,15 +177,15 @@ function checkSizesAreKnown({ topics, isWhole }: Listing, sizes: Sizes, limited:
     );
 }
 
-/** Returns a note on the brokers whose disks fill up notably, and for which no capacity was given. */
+/** Returns a note on the brokers whose disks fill up notably, and whose space is unknown. */
 export function growthNotes(uses: readonly DiskUse[], fullestBytes: number): Note[] {
   const growing = uses.filter(
-    ({ now, peak, capacity }) => capacity === null && peak > Math.max(now * NOTABLE_GROWTH, fullestBytes),
+    ({ now, peak, limit }) => limit === Infinity && peak > Math.max(now * NOTABLE_GROWTH, fullestBytes),
   );
   const texts = growing.map(
     ({ id, now, peak }) => `broker ${id} from ${bytesText(now)} to ${bytesText(peak)}`,
   );
-  const detail = `these disks fill up during the plan, and only --capacity checks that they have the space: ${listed(texts)}`;
+  const detail = `these disks fill up during the plan, and their free space is unknown, so only --capacity checks that they have enough: ${texts.join(', ')}`;
   return growing.length === 0
     ? []
     : [{ code: 'disks_grow', detail, names: growing.map(({ id }) => String(id)) }];
@@ -182,12 +211,20 @@ function bytesNow(
 }
 
 function refusalText(over: readonly DiskUse[]): string {
-  const lines = over.map(
-    ({ id, now, peak, batch, end, capacity }) =>
-      `broker ${id} would pass its capacity of ${bytesText(capacity!)} by ${bytesText(peak - capacity!)} (${bytesText(now)} now, ${bytesText(peak)} in batch ${batch}, ${bytesText(end)} at the end)`,
-  );
-  const advice = over.every(({ end, capacity }) => end <= capacity!)
+  const lines = over.map(({ id, now, peak, batch, end, disk, limit }) => {
+    const excess =
+      disk === null
+        ? `pass its capacity of ${bytesText(limit)} by ${bytesText(peak - limit)}`
+        : `grow by ${bytesText(peak - now)}, but with ${bytesText(disk.usableBytes)} of ${bytesText(disk.totalBytes)} free, its disk can spare only ${bytesText(Math.max(0, limit - now))}`;
+    return `broker ${id} would ${excess} (${bytesText(now)} now, ${bytesText(peak)} in batch ${batch}, ${bytesText(end)} at the end)`;
+  });
+  const advice = over.every(({ end, limit }) => end <= limit)
     ? 'The end would fit: try a lower --max-moves-per-broker, or move some topics first with --include'
     : 'Add brokers or disk space, or try --size-tolerance or another --zone-policy';
-  return `${listed(lines)}. ${advice}${NOT_WRITTEN}`;
+  const reported = over.filter(({ disk }) => disk !== null).map(({ id }) => `${id}=SIZE`);
+  const override =
+    reported.length === 0
+      ? ''
+      : `. A plan keeps a reserve of ${RESERVE * 100} % of a disk, and counts directories with the same free space once. To set the limit yourself, give --capacity ${reported.join()}`;
+  return `${lines.join(', ')}. ${advice}${override}${NOT_WRITTEN}`;
 }

@@ -12,6 +12,7 @@ import {
   readTopics,
   withClient,
   type BrokerOptions,
+  type Disk,
   type Listing,
   type Loads,
   type Note,
@@ -42,6 +43,7 @@ export interface Inputs extends BrokerOptions {
   readonly listing: Listing;
   readonly sizes: Sizes | undefined;
   readonly onDisk: ReadonlyMap<number, Sizes> | undefined;
+  readonly disks: ReadonlyMap<number, Disk> | undefined;
   readonly minInsyncReplicas: number | undefined;
   readonly loads: Loads | undefined;
   /** The listings that the cluster has given, keyed by the file in which each is saved. */
@@ -169,6 +171,7 @@ export async function readInputs(
     list,
     sizes: directories?.sizes,
     onDisk: directories?.replicas,
+    disks: directories?.disks,
     minInsyncReplicas: options.minInsyncReplicas,
     failedDisks: directories?.failed,
     loads: await read(load, readLoads),

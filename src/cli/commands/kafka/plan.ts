@@ -80,7 +80,7 @@ export function definePlan(command: CliCommand, environment: CliEnvironment): vo
     .option('--copy-budget-bytes <size>', 'the same in bytes; needs --log-dirs', parseAnySize)
     .option(
       '--capacity <[id=]size,…>',
-      'refuse a plan that would put more than this on a broker, as in 2TB,4=1TB; needs --log-dirs',
+      'the most that a broker may hold, as in 2TB,4=1TB, in place of the free space that Kafka reports; needs --log-dirs',
       parseCapacities,
     )
     .option('--include <topic,…>', 'change only these topics; * stands for any text', parseItems)
