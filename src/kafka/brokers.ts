@@ -1,6 +1,6 @@
 import type { BrokerList } from './input/brokers.ts';
-import { ascending, type Listing, type Note, type Racks } from './model.ts';
-import { brokersText, invalid, noteOn } from './words.ts';
+import { ascending, groupBy, without, type Listing, type Note, type Racks } from './model.ts';
+import { brokersAre, brokersText, invalid, noteOn, unregisterText } from './words.ts';
 
 export const CORDONED = 'is cordoned';
 
@@ -25,9 +25,11 @@ export interface Brokers {
   readonly removed: ReadonlySet<number>;
   /**
    * The brokers that are down and not removed, in ascending order. They are known from their replicas, or
-   * from being listed as fenced.
+   * from being listed as fenced. A fenced broker that is known to have no replica counts as retired, and is left out.
    */
   readonly down: readonly number[];
+  /** The fenced brokers for which the listing shows no replica. */
+  readonly vacant: readonly number[];
   /** The brokers that keep their replicas, but must lead no partition after the plan. */
   readonly demoted: ReadonlySet<number>;
   /**
@@ -108,12 +110,16 @@ export function resolveBrokers(listing: Listing, options: BrokerOptions): Broker
   const unconfirmed = reported === null ? silent.filter((id) => targets.includes(id)) : [];
   const unstarted = reported === null ? [] : ascending(add.keys()).filter((id) => !running.has(id));
   const source = list?.source ?? 'the output of kcat';
-  const racks = resolveRacks(options, targets);
-  const known = ascending(new Set([...withReplicas, ...(list?.racks.keys() ?? [])]));
+  const vacant = ascending(list?.racks.keys() ?? []).filter((id) => !live.has(id) && !withReplicas.has(id));
+  // Kafka lists a retired broker as fenced until somebody unregisters it. Only the replicas tell it from one that has failed.
+  const retired = listing.isWhole === false || withReplicas.size === 0 ? [] : vacant;
+  const racks = resolveRacks(options, targets, retired);
+  const known = ascending(new Set([...withReplicas, ...without(vacant, retired)]));
   return {
     live,
     removed: new Set(remove),
     down: known.filter((id) => !live.has(id) && !remove.includes(id)),
+    vacant,
     demoted: new Set(demote),
     targets,
     closed: new Map([
@@ -140,6 +146,7 @@ export function resolveBrokers(listing: Listing, options: BrokerOptions): Broker
         'these brokers are cordoned, so a plan gives them no new replica or leadership',
         cordoned,
       ),
+      ...retiredNotes(without(retired, remove)),
       ...noteOn('not_started', `start these brokers first, which are not live in ${source}`, unstarted),
       ...noteOn(
         'new_rack',
@@ -148,6 +155,11 @@ export function resolveBrokers(listing: Listing, options: BrokerOptions): Broker
       ),
     ],
   };
+}
+
+function retiredNotes(ids: readonly number[]): Note[] {
+  const detail = `${brokersAre(ids)} switched off and empty, and so ignored. To make Kafka forget a retired broker, run ${unregisterText(ids)}`;
+  return ids.length === 0 ? [] : [{ code: 'broker_retired', detail, names: ids.map(String) }];
 }
 
 /** Returns the brokers as the planner sees them: a partition that changes must leave the cordoned brokers too. */
@@ -174,22 +186,23 @@ function checkNamedBrokers(
   live: ReadonlySet<number>,
   isUnknown: (id: number) => boolean,
 ): void {
-  const both = remove.find((id) => add?.has(id));
-  if (both !== undefined) throw invalid(`broker ${both} is in both --add and --remove`);
-  for (const [flag, ids] of Object.entries({
-    '--remove': remove,
-    '--demote': demote,
-    '--cordoned': cordoned,
-  })) {
-    const id = ids.find(isUnknown);
-    if (id !== undefined)
-      throw invalid(
-        `${flag} names broker ${id}, which is unknown: the cluster has ${brokersText(ascending(live))}`,
-      );
-  }
-  const stranger = withRack.find(isUnknown);
-  if (stranger !== undefined)
-    throw invalid(`--racks names broker ${stranger}, which is not live: name a new broker with --add`);
+  const both = remove.filter((id) => add?.has(id));
+  if (both.length > 0) throw invalid(`${brokersAre(both)} in both --add and --remove`);
+  const naming = (flag: string, ids: readonly number[], state: string): string[] => {
+    const unknown = ids.filter(isUnknown);
+    const verb = unknown.length === 1 ? 'is' : 'are';
+    return unknown.length === 0 ? [] : [`${flag} names ${brokersText(unknown)}, which ${verb} ${state}`];
+  };
+  const mistakes = Object.entries({ '--remove': remove, '--demote': demote, '--cordoned': cordoned }).flatMap(
+    ([flag, ids]) => naming(flag, ids, 'unknown'),
+  );
+  const texts = [
+    ...(mistakes.length === 0
+      ? []
+      : [`${mistakes.join(', and ')}: the cluster has ${brokersText(ascending(live))}`]),
+    ...naming('--racks', withRack, 'not live: name a new broker with --add'),
+  ];
+  if (texts.length > 0) throw invalid(texts.join('; '));
 }
 
 function brokenAmong(
@@ -234,20 +247,26 @@ function seenIn({ topics }: Listing): Seen {
 function resolveRacks(
   { list, racks: given, add }: BrokerOptions,
   targets: readonly number[],
+  retired: readonly number[],
 ): Map<number, string> {
   const racks = new Map<number, string>();
   if (given === 'none') return racks;
   for (const [id, rack] of [...(list?.racks ?? []), ...(given ?? [])]) if (rack !== null) racks.set(id, rack);
+  for (const id of retired) racks.delete(id);
+  const conflicts: string[] = [];
   for (const [id, rack] of add ?? []) {
     const known = racks.get(id);
     if (rack !== null && known !== undefined && known !== rack)
-      throw invalid(`--add puts broker ${id} on rack ${rack}, but it is on rack ${known}`);
+      conflicts.push(`--add puts broker ${id} on rack ${rack}, but it is on rack ${known}`);
     if (rack !== null) racks.set(id, rack);
   }
+  if (conflicts.length > 0) throw invalid(conflicts.join('; '));
   const lacking = targets.filter((id) => !racks.has(id));
   if (lacking.length === 0 || racks.size === 0) return racks;
-  const flag = add?.has(lacking[0]!) === true ? '--add' : '--racks';
+  const flags = [...groupBy(lacking, (id) => (add?.has(id) === true ? '--add' : '--racks'))].map(
+    ([flag, ids]) => `${flag} ${ids.map((id) => `${id}=RACK`).join()}`,
+  );
   throw invalid(
-    `no rack is known for ${brokersText(lacking)}, although other brokers have one. Give it as in ${flag} ${lacking[0]}=RACK, or ignore all racks with --no-racks`,
+    `no rack is known for ${brokersText(lacking)}, although other brokers have one. Give it as in ${flags.join(' ')}, or ignore all racks with --no-racks`,
   );
 }

@@ -4,6 +4,7 @@ import { CORDONED, type Brokers } from './brokers.ts';
 import {
   add,
   ascending,
+  groupBy,
   nameOf,
   partitionsOf,
   type Listing,
@@ -12,7 +13,7 @@ import {
   type Replicas,
   type Sizes,
 } from './model.ts';
-import { brokersText, invalid, noteOn } from './words.ts';
+import { brokersAre, brokersText, invalid, noteOn, unregisterText } from './words.ts';
 
 interface Input {
   readonly listing: Listing;
@@ -32,17 +33,23 @@ export function inputNotes({ listing, brokers, sizes, minInsyncReplicas }: Input
     "this listing cannot show min.insync.replicas, so the cost of a rack's loss assumes 1. Give yours with --min-insync-replicas";
   const { down, whyNotLive } = brokers;
   const isOne = down.length === 1;
-  const detail = `${brokersText(down)} ${isOne ? 'is' : 'are'} down (${whyNotLive}), and ${isOne ? 'gets' : 'get'} no new replicas`;
+  const detail = `${brokersAre(down)} down (${whyNotLive}), and ${isOne ? 'gets' : 'get'} no new replicas${ifRetired(down, brokers)}`;
   return [
     ...brokers.notes,
     ...(down.length === 0 ? [] : [{ code: 'broker_down', detail, names: down.map(String) } as const]),
     ...(isAssumed ? [{ code: 'min_isr_unknown', detail: assumed, names: [] } as const] : []),
     ...noteOn(
       'sizes_missing',
-      'the bytes leave out partitions that --log-dirs does not list',
+      'the bytes leave out partitions that no log directory lists',
       sizes === undefined ? [] : partitions.map(nameOf).filter((name) => !sizes.has(name)),
     ),
   ];
+}
+
+/** Returns a sentence on those of the brokers that may be retired, or nothing. */
+function ifRetired(ids: readonly number[], { vacant }: Brokers): string {
+  const empty = ids.filter((id) => vacant.includes(id));
+  return empty.length === 0 ? '' : `. If ${brokersAre(empty)} retired, run ${unregisterText(empty)}`;
 }
 
 /** Returns the brokers that can bring offline partitions back, such as `brokers 3, 4`. */
@@ -88,15 +95,18 @@ export function findMissedBrokers(placements: readonly Placement[], brokers: Bro
 export function checkRacksAreNotLost(placements: readonly Placement[], brokers: Brokers): void {
   const { closed, racks, whyNotLive } = brokers;
   const missed = findMissedBrokers(placements, brokers);
-  const [first] = missed;
-  if (first === undefined) return;
-  const why = closed.get(first) ?? `is down (${whyNotLive})`;
-  const [may, ask] = racks.has(first)
-    ? ['would', '']
-    : ['may', `, say with --racks ${first}=RACK that its rack has other brokers`];
+  if (missed.length === 0) return;
+  const causes = missed.map((id) => `broker ${id} ${closed.get(id) ?? `is down (${whyNotLive})`}`);
+  const cures = groupBy(missed, (id) => (closed.get(id) === CORDONED ? 'uncordon' : 'start'));
+  const cure = [...cures].map(([verb, ids]) => `${verb} ${brokersText(ids)}`).join(', ');
+  const unracked = missed.filter((id) => !racks.has(id)).map((id) => `${id}=RACK`);
+  const ask =
+    unracked.length === 0
+      ? ''
+      : `, say with --racks ${unracked.join()} that other brokers are on the same rack`;
   throw invalid(
-    `broker ${first} ${why}, so new replicas ${may} share a rack that they need not share, and stay there. ` +
-      `${why === CORDONED ? 'Uncordon' : 'Start'} ${brokersText(missed)} and list the cluster again${ask}, or${why === CORDONED ? ', if it is to go for good,' : ''} give up on ${missed.length === 1 ? 'it' : 'them'} with --remove ${missed.join()}`,
+    `${causes.join(' and ')}, so new replicas ${unracked.length < missed.length ? 'would' : 'may'} share a rack that they need not share, and stay there. ` +
+      `${cure[0]!.toUpperCase()}${cure.slice(1)} and list the cluster again${ask}, or${cures.has('uncordon') ? ', if it is to go for good,' : ''} give up on ${missed.length === 1 ? 'it' : 'them'} with --remove ${ascending(missed).join()}${ifRetired(missed, brokers)}`,
   );
 }
 

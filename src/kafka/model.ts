@@ -54,6 +54,7 @@ export interface Note {
     | 'awaits_sync'
     | 'mixed_factors'
     | 'broker_down'
+    | 'broker_retired'
     | 'not_emptied'
     | 'fewer_racks'
     | 'rack_loss'

@@ -9,14 +9,25 @@ export function listed(names: readonly (string | number)[]): string {
   return names.length > MOST_LISTED ? `${shown} and ${names.length - MOST_LISTED} more` : shown;
 }
 
-/** Returns `broker 4` or `brokers 4, 5`. */
+/** Returns `broker 4` or `brokers 4, 5`. It names all of them, since the operator may have to act on each. */
 export function brokersText(ids: readonly number[]): string {
-  return `${ids.length === 1 ? 'broker' : 'brokers'} ${listed(ids)}`;
+  return `${ids.length === 1 ? 'broker' : 'brokers'} ${ids.join(', ')}`;
 }
 
-/** Returns a note whose detail ends with the names, or no note if there are none. */
+/** Returns `broker 4 is` or `brokers 4, 5 are`. */
+export function brokersAre(ids: readonly number[]): string {
+  return `${brokersText(ids)} ${ids.length === 1 ? 'is' : 'are'}`;
+}
+
+/** Returns the commands that make Kafka forget retired brokers. */
+export function unregisterText(ids: readonly number[]): string {
+  return `kafka-cluster unregister ${ids.length === 1 ? `--id ${ids[0]}` : '--id ID, once for each'}`;
+}
+
+/** Returns a note whose detail ends with the names, or no note if there are none. Ids of brokers are never cut short. */
 export function noteOn(code: Note['code'], text: string, names: readonly (string | number)[]): Note[] {
-  return names.length === 0 ? [] : [{ code, detail: `${text}: ${listed(names)}`, names: names.map(String) }];
+  const list = typeof names[0] === 'number' ? names.join(', ') : listed(names);
+  return names.length === 0 ? [] : [{ code, detail: `${text}: ${list}`, names: names.map(String) }];
 }
 
 export function inFlightText(partition: Partition): string {

@@ -108,7 +108,7 @@ function unlistedNotes(all: readonly Partition[], { sizes }: Plan): Note[] {
   const listed = new Set(all.map(nameOf));
   return noteOn(
     'maybe_cut',
-    '--log-dirs has partitions that --topics lacks. They stay where they are, even on a removed broker',
+    'the log directories have partitions that the list of topics lacks. They stay where they are, even on a removed broker',
     [...sizes.keys()].filter((name) => !listed.has(name)).sort(),
   );
 }

@@ -1,8 +1,17 @@
 import { counted } from '../../platform/text/counted.ts';
 import { closedText, type Brokers } from '../brokers.ts';
 import { brokersToStart } from '../input-check.ts';
-import { ascending, groupBy, nameOf, type Listing, type Note, type Partition, type Topic } from '../model.ts';
-import { brokersText, inFlightText, invalid, noteOn } from '../words.ts';
+import {
+  ascending,
+  groupBy,
+  nameOf,
+  partitionsOf,
+  type Listing,
+  type Note,
+  type Partition,
+  type Topic,
+} from '../model.ts';
+import { brokersText, inFlightText, invalid, listed, noteOn } from '../words.ts';
 
 /**
  * The values of `--only`. `leaders` makes no copy at all, and `remove` only replaces the replicas of removed
@@ -38,6 +47,7 @@ export interface Scope {
  * - `movable`: the plan may change it.
  * - `awaitsSync`: it must change although a replica lags, so its batch may have to wait.
  * - `outOfSync`, `offline`, `noRoom`, `inFlight`, `inDoubt`, `besideCordon`: it stays as it is, and a note says why.
+ * - `brokerDown`: it would keep a replica on a broker that is down, so the plan is refused.
  * - `unconcerned`: it stays as it is, because the options ask nothing of it that could be done.
  */
 const FATES = [
@@ -49,6 +59,7 @@ const FATES = [
   'inFlight',
   'inDoubt',
   'besideCordon',
+  'brokerDown',
   'unconcerned',
 ] as const;
 type Fate = (typeof FATES)[number];
@@ -81,8 +92,8 @@ function collectScope(
   const topics = chosen.filter(({ leftAlone }) => leftAlone === null);
   const movable = new Map<Partition, number>();
   const byFate = new Map<Fate, Partition[]>(FATES.map((fate) => [fate, []]));
+  checkFactor(topics, options.replicationFactor);
   for (const topic of topics) {
-    checkFactor(topic, options.replicationFactor);
     for (const partition of topic.partitions) {
       const size = options.replicationFactor ?? partition.replicas.length;
       const fate = decide(partition, size, brokers, options);
@@ -90,6 +101,7 @@ function collectScope(
       if (fate === 'movable' || fate === 'awaitsSync') movable.set(partition, size);
     }
   }
+  checkNoneIsDown(byFate.get('brokerDown')!, topics, brokers);
   const offline = byFate.get('offline')!;
   const besideCordon = byFate.get('besideCordon')!;
   const outOfSync = byFate.get('outOfSync')!;
@@ -109,12 +121,12 @@ function collectScope(
     ),
     ...noteOn(
       'out_of_sync',
-      "partitions with a replica out of sync stay as they are, since a change could stall, and Kafka's tool refuses one that names a broker that is down. Plan again once they have caught up",
+      'partitions with a replica out of sync stay as they are, since a change could stall, and Kafka refuses one that names a broker that is down. Plan again once they have caught up',
       outOfSync.map(nameOf),
     ),
     ...noteOn(
       'cordoned',
-      `these partitions stay as they are, since Kafka may refuse any change that keeps a replica on a cordoned broker. To change them, uncordon ${cordoned}, or empty it with --remove`,
+      `these partitions stay as they are, since Kafka may refuse any change that keeps a replica on a cordoned broker. To change them, uncordon ${cordoned}, or add --remove ${ascending(brokers.cordoned).join()}`,
       besideCordon.map(nameOf),
     ),
     ...noteOn(
@@ -153,7 +165,7 @@ function collectScope(
 
 /**
  * Decides what the plan may do with one partition, which is to have `size` replicas.
- * @throws EvenkeelError `invalid_argument` if the partition is in flight, or needs a broker that is down, or more brokers than are left
+ * @throws EvenkeelError `invalid_argument` if the partition is in flight, or needs more brokers than are left
  */
 function decideFate(partition: Partition, size: number, brokers: Brokers, { only }: ScopeOptions): Fate {
   const { live, removed, demoted } = brokers;
@@ -172,10 +184,8 @@ function decideFate(partition: Partition, size: number, brokers: Brokers, { only
   if (isOffline(partition, brokers)) return 'offline';
 
   const makesCopies = only !== 'leaders' && demoted.size === 0;
-  if (replicas.some((id) => !removed.has(id) && !live.has(id))) {
-    if (makesCopies) throw brokerDown(partition, brokers);
-    return 'outOfSync';
-  }
+  if (replicas.some((id) => !removed.has(id) && !live.has(id)))
+    return makesCopies ? 'brokerDown' : 'outOfSync';
   const lags = isr !== replicas && replicas.some((id) => !removed.has(id) && !isr.includes(id));
   if (lags && !mustChange) return 'outOfSync';
   const hasNoOtherLeader = isr.every((id) => demoted.has(id));
@@ -254,17 +264,32 @@ function matches(pattern: string, name: string): boolean {
   return name.startsWith(head) && name.slice(at).endsWith(tail);
 }
 
-function checkFactor({ name, minInSync, partitions }: Topic, factor = Infinity): void {
-  if (factor >= (minInSync ?? 1) || partitions.every(({ replicas }) => replicas.length <= factor)) return;
+function checkFactor(topics: readonly Topic[], factor = Infinity): void {
+  const below = topics.filter(
+    ({ minInSync, partitions }) =>
+      factor < (minInSync ?? 1) && partitions.some(({ replicas }) => replicas.length > factor),
+  );
+  if (below.length === 0) return;
+  const settings = below.map(({ name, minInSync }) => `topic ${name} has min.insync.replicas=${minInSync}`);
   throw invalid(
-    `topic ${name} has min.insync.replicas=${minInSync}, so with ${counted(factor, 'replica')} producers with acks=all could fail. Lower that setting first, or --exclude the topic`,
+    `${settings.join(', ')}, so with ${counted(factor, 'replica')} producers with acks=all could fail. Lower that setting first, or add --exclude ${below.map(({ name }) => name).join()}`,
   );
 }
 
-function brokerDown(partition: Partition, { live, removed, whyNotLive }: Brokers): Error {
-  const down = ascending(partition.replicas.filter((id) => !live.has(id) && !removed.has(id)));
-  return invalid(
-    `${nameOf(partition)} has a replica on ${brokersText(down)}, which ${down.length === 1 ? 'is' : 'are'} ${whyNotLive}. Kafka refuses a reassignment that names a broker that is down. Start it and plan again, with a new listing if you give --brokers, or replace its replicas with --remove ${down.join()}`,
+/** Throws if any partition is `blocked` by a broker that is down, and names every broker that stands in the way. */
+function checkNoneIsDown(blocked: readonly Partition[], topics: readonly Topic[], brokers: Brokers): void {
+  if (blocked.length === 0) return;
+  const downIn = ({ replicas }: Partition): number[] => replicas.filter((id) => brokers.down.includes(id));
+  const ids = new Set(blocked.flatMap(downIn));
+  // Removing a broker brings its other partitions into the plan, and with them their brokers that are down.
+  const online = partitionsOf(topics).filter((each) => !isOffline(each, brokers));
+  for (const id of ids)
+    for (const each of online)
+      if (each.replicas.includes(id)) for (const other of downIn(each)) ids.add(other);
+  const down = ascending(ids);
+  const [it, its] = down.length === 1 ? ['it', 'its'] : ['them', 'their'];
+  throw invalid(
+    `${listed(blocked.map(nameOf))} ${blocked.length === 1 ? 'has a replica' : 'have replicas'} on ${brokersText(down)}, which ${down.length === 1 ? 'is' : 'are'} ${brokers.whyNotLive}. Kafka refuses a reassignment that names a broker that is down. Start ${it} and plan again, with a new listing if you give --brokers, or replace ${its} replicas with --remove ${down.join()}`,
   );
 }
 
@@ -278,8 +303,9 @@ function describeShortage(
   const barred = [...closed.keys()].filter((id) => cordoned.has(id) || !partition.replicas.includes(id));
   const left = targets.length - barred.length;
   if (size <= left) return null;
+  const toUncordon = barred.filter((id) => cordoned.has(id));
   const why = barred.length === 0 ? '' : `, not counting ${closedText(barred, closed)}`;
-  return `${nameOf(partition)} needs ${size} brokers for its replicas, but only ${left} would be left${why}. Use --add, or a lower --replication-factor${barred.some((id) => cordoned.has(id)) ? ', or uncordon it' : ''}`;
+  return `${nameOf(partition)} needs ${size} brokers for its replicas, but only ${left} would be left${why}. Use --add, or a lower --replication-factor${toUncordon.length === 0 ? '' : `, or uncordon ${brokersText(toUncordon)}`}`;
 }
 
 function leftAloneNotes(topics: readonly Topic[]): Note[] {
