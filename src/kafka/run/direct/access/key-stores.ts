@@ -13,6 +13,7 @@ export interface Store {
   readonly certificates: readonly string[];
   /** The first private key, with its certificate and those of its issuers. */
   readonly identity: { readonly key: string; readonly chain: readonly string[] } | null;
+  readonly keyCount: number;
 }
 
 export class StoreProblem extends Error {}
@@ -41,8 +42,9 @@ function readPkcs12(bytes: Buffer, password = ''): Store {
   const certificates = bags
     .filter(({ type }) => type === pki.oids['certBag'])
     .map(({ cert, asn1: raw }) => new X509Certificate(derOf(cert ? pki.certificateToAsn1(cert) : raw)));
-  const bag = bags.find(({ type }) => type !== pki.oids['certBag']);
-  if (bag === undefined) return { certificates: certificates.map(String), identity: null };
+  const keys = bags.filter(({ type }) => type !== pki.oids['certBag']);
+  const [bag] = keys;
+  if (bag === undefined) return { certificates: certificates.map(String), identity: null, keyCount: 0 };
   const der = derOf(bag.key ? pki.wrapRsaPrivateKey(pki.privateKeyToAsn1(bag.key)) : bag.asn1);
   const key = createPrivateKey({ key: der, format: 'der', type: 'pkcs8' });
   // The store does not keep its certificates in the order of the chain.
@@ -54,7 +56,11 @@ function readPkcs12(bytes: Buffer, password = ''): Store {
   }
   // Java does not trust the issuers of a key's certificate, unless the store has them once more.
   const trusted = certificates.filter((each) => chain.indexOf(each) < 1);
-  return { certificates: trusted.map(String), identity: { key: keyPem(der), chain: chain.map(String) } };
+  return {
+    certificates: trusted.map(String),
+    identity: { key: keyPem(der), chain: chain.map(String) },
+    keyCount: keys.length,
+  };
 }
 
 /** The libraries for JKS read only RSA keys. The format is a count and a list of entries, followed by a digest. */
@@ -76,6 +82,7 @@ function readJks(bytes: Buffer, password: string | undefined, keyPassword: strin
   };
   const certificates: string[] = [];
   let identity: Store['identity'] = null;
+  let keyCount = 0;
   for (let entries = number(); entries > 0; entries--) {
     const tag = number();
     // The alias and the time of the entry are of no use here.
@@ -86,9 +93,10 @@ function readJks(bytes: Buffer, password: string | undefined, keyPassword: strin
     const chain: string[] = [];
     for (let left = sealed === null ? 1 : number(); left > 0; left--) chain.push(certificate());
     certificates.push(...chain.slice(0, 1));
+    if (sealed !== null) keyCount++;
     if (sealed !== null && keyPassword !== null) identity ??= { key: unsealed(sealed, keyPassword), chain };
   }
-  return { certificates, identity };
+  return { certificates, identity, keyCount };
 }
 
 /** JKS stores a salt, the key XORed with a chain of SHA-1 digests, and a checksum. */

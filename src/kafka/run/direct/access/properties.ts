@@ -1,75 +1,118 @@
-import { getProperties } from 'properties-file';
-import { decodeText, markedEncoding } from '../../../../platform/encoding/decode-text.ts';
 import { readBinaryFile } from '../../../../platform/encoding/text-file.ts';
 import { invalid } from '../../../words.ts';
+import { parseSettings, type Dialect } from './syntax.ts';
 
 const MAX_BYTES = 1_000_000;
+const QUOTED = /^["'“„‘].*["'”“’]$/s;
+const SECRET = /(?:password|secret)$/i;
 
-/** The settings in the file of `--command-config`. Its errors name a setting, and never show a secret. */
+/**
+ * The settings in the file of `--command-config`, or the options of its JAAS entry. It remembers which of them were read, so
+ * that none is ignored. Its errors name a setting, and never show a secret.
+ */
 export class Properties {
-  readonly #path: string;
+  readonly dialect: Dialect;
   readonly #values: ReadonlyMap<string, string>;
+  readonly #nameOf: (key: string) => string;
+  readonly #read = new Set<string>();
 
-  constructor(path: string, text: string) {
-    this.#path = path;
-    try {
-      this.#values = new Map(Object.entries(getProperties(text)));
-    } catch {
-      // The library's message could quote a password.
-      throw invalid(String.raw`${path} has a \u without four hexadecimal digits. Write a backslash as \\`);
-    }
+  private constructor(
+    dialect: Dialect,
+    values: ReadonlyMap<string, string>,
+    nameOf: (key: string) => string,
+  ) {
+    this.dialect = dialect;
+    this.#values = values;
+    this.#nameOf = nameOf;
   }
 
   /** @throws EvenkeelError `not_found`, `invalid_argument` or `limit_exceeded` */
   static async read(path: string): Promise<Properties> {
-    const bytes = await readBinaryFile(path, MAX_BYTES);
-    // Kafka reads the file as ISO 8859-1, and a password must come out the same here.
-    const text = markedEncoding(bytes) === null ? bytes.toString('latin1') : decodeText(bytes, path);
-    if (text.includes('\0'))
-      throw invalid(
-        `${path} is not a properties file. A key store belongs into its setting ssl.keystore.location`,
-      );
-    return new Properties(path, text);
+    const { dialect, values } = parseSettings(await readBinaryFile(path, MAX_BYTES), path);
+    return new Properties(dialect, values, (key) => `${key} in ${path}`);
   }
 
-  get keys(): string[] {
-    return [...this.#values.keys()];
+  /** Returns the options inside a setting. Those that begin with the prefix are known without it. */
+  within(setting: string, options: ReadonlyMap<string, string>, prefix: string): Properties {
+    const short = (key: string): string => (key.startsWith(prefix) ? key.slice(prefix.length) : key);
+    return new Properties(
+      this.dialect,
+      new Map(Array.from(options, ([key, value]) => [short(key), value])),
+      (key) => `${options.has(key) ? '' : prefix}${key} of ${this.#nameOf(setting)}`,
+    );
   }
 
-  /** Kafka trims every value, also a password. */
-  get(key: string): string | undefined {
-    return this.#values.get(key)?.trim();
+  /** The settings that have a value which nothing has asked for. */
+  get unread(): string[] {
+    return [...this.#values].flatMap(([key, value]) => (this.#read.has(key) || !value.trim() ? [] : key));
   }
 
   /**
-   * Returns the value in upper case.
+   * Kafka trims every value, also a password.
+   * @throws EvenkeelError `invalid_argument` if the value is in quotes, which only a secret may be
+   */
+  get(key: string): string | undefined {
+    this.#read.add(key);
+    const value = this.#values.get(key)?.trim();
+    if (QUOTED.test(value ?? '') && !SECRET.test(key))
+      throw this.error(key, 'is in quotes, which count as part of the value. Remove them');
+    return value;
+  }
+
+  /**
+   * Of several names for one thing, returns the name that has a value, or else the first.
+   * @throws EvenkeelError `invalid_argument` if two have different values
+   */
+  nameAmong(...keys: [string, ...string[]]): string {
+    const [first = keys[0], ...others] = keys.filter((key) => this.get(key));
+    const other = others.find((key) => this.get(key) !== this.get(first));
+    if (other !== undefined) throw this.error(other, `contradicts ${first}. Remove one of them`);
+    return first;
+  }
+
+  /**
+   * Returns the choice that the value names, in any case.
+   * @param others Who can use any other value.
    * @throws EvenkeelError `invalid_argument` if it is none of the choices
    */
-  choice<T extends string>(key: string, choices: readonly T[], usual: string): T {
-    const value = (this.get(key) || usual).toUpperCase();
-    const found = choices.find((each) => each === value);
+  choice<T extends string>(
+    key: string,
+    choices: readonly T[],
+    usual: string,
+    others: 'tools' | 'nobody' = 'nobody',
+  ): T {
+    const value = this.get(key) || usual;
+    const found = choices.find((each) => each.toUpperCase() === value.toUpperCase());
     if (found !== undefined) return found;
+    const allowed = choices.join(' or ');
     // The value is not shown, since it may have taken in the next line, and so a password.
-    if (!/^[\w-]{1,20}$/.test(value))
+    if (!/^[\w.:-]{0,59}\w$/.test(value))
       throw this.error(
         key,
-        `must be ${choices.join(' or ')}, with neither a comment nor a backslash after it`,
+        `must be ${allowed}, in plain ASCII, and with no comment, backslash or other sign after it`,
       );
-    throw this.needsTools(
-      key,
-      `${this.get(key) ? 'is' : 'defaults to'} ${value}, and not ${choices.join(' or ')}`,
-    );
+    const what = `${this.get(key) ? 'is' : 'defaults to'} ${value}, and not ${allowed}`;
+    throw others === 'tools' ? this.needsTools(key, what) : this.error(key, what);
+  }
+
+  /** Returns a sentence to add to the refusal of a secret that is in quotes, and otherwise nothing. */
+  quotesNote(key: string): string {
+    return QUOTED.test(this.get(key) ?? '') ? `. The quotes around ${key} count as part of it` : '';
   }
 
   /** The error for a setting that only Kafka's own client can use. */
   needsTools(key: string, what: string): Error {
+    const file =
+      this.dialect === 'Java'
+        ? ''
+        : ", and give them a file with Java's settings, since they cannot read those of librdkafka";
     return this.error(
       key,
-      `${what}. evenkeel cannot use that directly, but Kafka's tools can: give their directory with --kafka-bin`,
+      `${what}. evenkeel cannot use that directly, but Kafka's tools can: add --via tools${file}`,
     );
   }
 
   error(key: string, problem: string): Error {
-    return invalid(`${key} in ${this.#path} ${problem}`);
+    return invalid(`${this.#nameOf(key)} ${problem}`);
   }
 }

@@ -1,117 +1,114 @@
 import { createSecureContext, type ConnectionOptions, type SecureContextOptions } from 'node:tls';
-import { EvenkeelError } from '../../../../errors.ts';
-import { decodeText, markedEncoding } from '../../../../platform/encoding/decode-text.ts';
-import { readBinaryFile } from '../../../../platform/encoding/text-file.ts';
 import type { Store } from './key-stores.ts';
 import type { Properties } from './properties.ts';
+import { pemAt, readPem, readStore } from './stores.ts';
 
-const MAX_STORE_BYTES = 5_000_000;
-const BACKSLASHES = String.raw`. In a properties file, write each backslash of a path as / or \\`;
 const STORE_TYPES = ['JKS', 'PKCS12', 'PEM'];
 const VERSIONS = ['TLSv1.2', 'TLSv1.3'] as const;
+const TRUST_STORE = 'ssl.truststore.location';
+const KEY_STORE = 'ssl.keystore.location';
+const NEEDS_BOTH = 'needs both a private key and its certificate';
+
+export interface Tls {
+  readonly options: ConnectionOptions;
+  /** Says which key was taken, if there was a choice. */
+  readonly keyNote: string | null;
+}
 
 /** @throws EvenkeelError `invalid_argument`, `limit_exceeded` or `not_found` */
-export async function tlsOf(properties: Properties): Promise<ConnectionOptions> {
-  const options = {
-    ...versionsOf(properties),
-    ...(await trustOf(properties)),
-    ...(await identityOf(properties)),
+export async function tlsOf(properties: Properties): Promise<Tls> {
+  for (const kind of ['key', 'trust']) {
+    properties.choice(`ssl.${kind}store.type`, STORE_TYPES, 'JKS', 'tools');
+    properties.choice(`ssl.${kind}manager.algorithm`, ['PKIX', 'SunX509'], 'PKIX', 'tools');
+  }
+  const versions = versionsOf(properties);
+  const trust = await trustOf(properties, [
+    TRUST_STORE,
+    'ssl.truststore.certificates',
+    'ssl.ca.location',
+    'ssl.ca.pem',
+  ]);
+  const source = properties.nameAmong(KEY_STORE, 'ssl.keystore.key', 'ssl.key.location', 'ssl.key.pem');
+  const { identity, keyCount = 0 } = (await keysOf(properties, source)) ?? {};
+  const own = identity && {
+    key: identity.key,
+    cert: identity.chain.join(''),
+    passphrase: properties.get('ssl.key.password') ?? '',
   };
-  const checksName = properties.get('ssl.endpoint.identification.algorithm') !== '';
+  const checks = checksOf(properties);
   try {
     return {
-      secureContext: createSecureContext(options),
-      // Kafka's client has no switch for this, so NODE_TLS_REJECT_UNAUTHORIZED must not be one.
-      rejectUnauthorized: true,
-      ...(!checksName && { checkServerIdentity: () => undefined }),
+      options: { secureContext: createSecureContext({ ...versions, ...trust, ...own }), ...checks },
+      keyNote:
+        keyCount > 1
+          ? `${source} has ${keyCount} keys, and evenkeel has taken the first. If the broker trusts another, give that key a store of its own`
+          : null,
     };
   } catch (error) {
-    const key = properties.get('ssl.keystore.location') ? 'ssl.keystore.location' : 'ssl.keystore.key';
     throw properties.error(
-      key,
-      `has a key that cannot be used (${(error as Error).message}). Check ssl.key.password, and that the key fits its certificate`,
+      source,
+      `has a key that cannot be used (${(error as Error).message}). Check ssl.key.password, and that the key fits its certificate${properties.quotesNote('ssl.key.password')}`,
     );
   }
 }
 
-function versionsOf(properties: Properties): SecureContextOptions {
-  const named = properties.get('ssl.enabled.protocols');
-  const enabled = VERSIONS.filter((version) => !named || named.split(/\s*,\s*/).includes(version));
-  if (enabled.length === 0)
-    throw properties.needsTools('ssl.enabled.protocols', `has neither ${VERSIONS.join(' nor ')}`);
-  return { minVersion: enabled[0], maxVersion: enabled.at(-1) };
-}
-
-async function trustOf(properties: Properties): Promise<SecureContextOptions> {
-  const inline = properties.get('ssl.truststore.certificates');
-  const store = inline ? readPem(inline) : await readStore(properties, 'truststore');
-  if (store === null) return {};
-  if (store.certificates.length === 0)
-    throw properties.error(`ssl.truststore.${inline ? 'certificates' : 'location'}`, 'has no certificate');
+/** @param names The settings that may have the certificates to trust. */
+export async function trustOf(
+  properties: Properties,
+  names: [string, ...string[]],
+): Promise<SecureContextOptions> {
+  const key = properties.nameAmong(...names);
+  // With `probe`, librdkafka looks for the usual authorities.
+  if (!properties.get(key) || properties.get(key) === 'probe') return {};
+  const store =
+    key === TRUST_STORE ? await readStore(properties, 'truststore') : readPem(await pemAt(properties, key));
+  if (!store?.certificates.length) throw properties.error(key, 'has no certificate');
   // Java trusts each certificate of the store, also one that is not a root.
   return { ca: [...store.certificates], allowPartialTrustChain: true };
 }
 
-async function identityOf(properties: Properties): Promise<SecureContextOptions> {
-  const inline = properties.get('ssl.keystore.key');
-  const chain = properties.get('ssl.keystore.certificate.chain') ?? '';
-  const store = inline ? readPem(`${inline}\n${chain}`) : await readStore(properties, 'keystore');
+function checksOf(properties: Properties): ConnectionOptions {
+  const name = 'ssl.endpoint.identification.algorithm';
+  const checksName =
+    properties.get(name) !== '' && properties.choice(name, ['https', 'none'], 'https') === 'https';
+  return {
+    // This is always set, so that NODE_TLS_REJECT_UNAUTHORIZED cannot turn the check off.
+    rejectUnauthorized:
+      properties.choice('enable.ssl.certificate.verification', ['true', 'false'], 'true') === 'true',
+    ...(!checksName && { checkServerIdentity: () => undefined }),
+  };
+}
+
+function versionsOf(properties: Properties): SecureContextOptions {
+  // In Java, this names the newest version to use.
+  const newest = properties.choice('ssl.protocol', [...VERSIONS, 'TLS', 'SSL'], 'TLS', 'tools');
+  const named = properties.get('ssl.enabled.protocols');
+  const enabled = VERSIONS.filter((version) => !named || named.split(/\s*,\s*/).includes(version));
+  if (enabled.length === 0)
+    throw properties.needsTools('ssl.enabled.protocols', `has neither ${VERSIONS.join(' nor ')}`);
+  return { minVersion: enabled[0], maxVersion: newest === 'TLSv1.2' ? enabled[0] : enabled.at(-1) };
+}
+
+async function keysOf(properties: Properties, source: string): Promise<Store | null> {
   // Like Java, the client goes on without a certificate if its key store has no key.
-  if (store === null || (store.identity === null && !inline)) return {};
-  if (store.identity === null || store.identity.chain.length === 0)
-    throw properties.error(
-      `ssl.keystore.${inline ? 'key' : 'location'}`,
-      'needs both a private key and its certificate',
-    );
-  const { key, chain: certificates } = store.identity;
-  return { key, cert: certificates.join(''), passphrase: properties.get('ssl.key.password') ?? '' };
+  const store = properties.get(KEY_STORE)
+    ? await readStore(properties, 'keystore')
+    : await pairOf(properties, source);
+  if (store?.identity?.chain.length === 0) throw properties.error(source, NEEDS_BOTH);
+  return store;
 }
 
-/** The content decides the format, since keytool writes PKCS12 also into files whose names end in .jks. */
-async function readStore(properties: Properties, kind: 'keystore' | 'truststore'): Promise<Store | null> {
-  properties.choice(`ssl.${kind}.type`, STORE_TYPES, 'JKS');
-  const key = `ssl.${kind}.location`;
-  const path = properties.get(key);
-  if (!path) return null;
-  const bytes = await readBinaryFile(path, MAX_STORE_BYTES).catch((error: EvenkeelError) => {
-    // A line that ends with a backslash takes in the next one, which may have a password.
-    if (/=|password/i.test(path))
-      throw properties.error(
-        key,
-        'names no file that can be read. Check that its line does not end with a backslash',
-      );
-    throw new EvenkeelError(
-      error.code,
-      `${key}: ${error.message}${/^[a-z]:[^/\\]/i.test(path) ? BACKSLASHES : ''}`,
-    );
-  });
-  if (bytes.includes('-----BEGIN ') || markedEncoding(bytes) !== null)
-    return readPem(decodeText(bytes, path));
-  const password = properties.get(`ssl.${kind}.password`);
-  const keyPassword = kind === 'keystore' ? (properties.get('ssl.key.password') ?? password ?? '') : null;
-  const { readKeyStore, StoreProblem } = await import('./key-stores.ts');
-  try {
-    return readKeyStore(bytes, password, keyPassword);
-  } catch (error) {
-    if (!(error instanceof StoreProblem)) throw error;
-    const hasTwoPasswords = keyPassword !== null && keyPassword !== password;
-    const note = hasTwoPasswords
-      ? ". If it is PKCS12 and its key has a password of its own, only Kafka's tools can read it"
-      : '';
-    throw properties.error(key, `cannot be read with ssl.${kind}.password: ${error.message}${note}`);
-  }
-}
-
-/** A properties file joins its lines, so the PEM in it may have spaces or nothing in place of line ends. */
-function readPem(text: string): Store {
-  const blocks = Array.from(
-    text.matchAll(/-----BEGIN ([A-Z ]{1,40})-----([^-]*)-----END/g),
-    ([, label = '', body = '']) => {
-      const lines = body.replaceAll(/\s/g, '').replaceAll(/.{1,64}/g, '$&\n');
-      return { label, pem: `-----BEGIN ${label}-----\n${lines}-----END ${label}-----\n` };
-    },
+/** The key and its certificate may be in one file, which both settings then name. */
+async function pairOf(properties: Properties, source: string): Promise<Store | null> {
+  const chainSource = properties.nameAmong(
+    'ssl.keystore.certificate.chain',
+    'ssl.certificate.location',
+    'ssl.certificate.pem',
   );
-  const certificates = blocks.flatMap(({ label, pem }) => (label === 'CERTIFICATE' ? pem : []));
-  const key = blocks.find(({ label }) => label.endsWith('PRIVATE KEY'))?.pem;
-  return { certificates, identity: key === undefined ? null : { key, chain: certificates } };
+  const given = [source, chainSource].find((key) => properties.get(key));
+  if (given === undefined) return null;
+  const keys = readPem(await pemAt(properties, source));
+  if (keys.identity === null) throw properties.error(given, NEEDS_BOTH);
+  const { certificates } = properties.get(chainSource) ? readPem(await pemAt(properties, chainSource)) : keys;
+  return { ...keys, identity: { key: keys.identity.key, chain: certificates } };
 }

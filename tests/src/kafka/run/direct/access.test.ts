@@ -1,33 +1,17 @@
-// Logs in to a server on loopback with the files that operators have. stores/make.sh has made the key stores.
+// Logs in to a server on loopback with the files that operators have.
 import { createHash, createHmac, pbkdf2Sync } from 'node:crypto';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import type { TlsOptions } from 'node:tls';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { withClient } from '../../../../../src/kafka/index.ts';
+import { readAccess } from '../../../../../src/kafka/run/direct/access/access.ts';
 import { readKeyStore, StoreProblem } from '../../../../../src/kafka/run/direct/access/key-stores.ts';
-import { readJaas } from '../../../../../src/kafka/run/direct/access/sasl.ts';
+import { readJaas } from '../../../../../src/kafka/run/direct/access/jaas.ts';
 import { scram } from '../../../../../src/kafka/run/direct/access/scram.ts';
-import { createSystemClock } from '../../../../../src/platform/clock.ts';
 import { SEED } from '../../../../placement/support/seed.ts';
 import { scaled } from '../../../../support/scale.ts';
 import { Dice } from '../../support/dice.ts';
-import { isSameApi, listen, recorded, withPorts } from './recorded-broker.ts';
-
-const pathOf = (name: string) => join(import.meta.dirname, 'stores', name);
-const textOf = (name: string) => readFileSync(pathOf(name), 'utf8');
-const TLS = { key: textOf('server.key'), cert: textOf('server.pem') + textOf('issuer.pem') };
-const MUTUAL = { ...TLS, ca: textOf('ca.pem'), requestCert: true };
-const LOGIN = recorded('SaslAuthenticate', 'log in with PLAIN, valid for 8 s');
-const REFUSAL = recorded('SaslAuthenticate', 'error: a wrong password');
-const CALLS = [
-  recorded('ApiVersions', 'versions'),
-  recorded('SaslHandshake', 'log in with PLAIN, valid for 8 s'),
-  recorded('Metadata', 'only the brokers'),
-  recorded('DescribeCluster', 'all brokers live'),
-];
+import { CALLS, connect, MUTUAL, pathOf, saved, textOf, TLS, type Server } from './login-rig.ts';
+import { isSameApi } from './recorded-broker.ts';
 
 const store = (kind: string, name: string, password = 'store-secret') =>
   `ssl.${kind}store.location=${pathOf(name)}\nssl.${kind}store.password=${password}\n`;
@@ -35,52 +19,6 @@ const SSL = 'security.protocol=SSL\n';
 const TRUSTING = SSL + store('trust', 'ca.pem');
 const sasl = (mechanism: string, options: string) =>
   `security.protocol=SASL_PLAINTEXT\nsasl.mechanism=${mechanism}\nsasl.jaas.config=org.apache.kafka.ScramLoginModule required \\\n  ${options};\n`;
-
-interface Server {
-  readonly tls?: TlsOptions;
-  readonly host?: string;
-  /** Answers a step of the login, or refuses it with `null`. */
-  readonly login?: (message: string) => string | null;
-  readonly onRequest?: (request: string, socket: Socket) => void;
-}
-
-/** Lists the brokers with this file, and returns `ok` or the error. */
-async function connect(
-  properties: string | Buffer,
-  { tls, host = 'localhost', login, onRequest }: Server = {},
-): Promise<string> {
-  const port: number = await listen((request, socket) => {
-    onRequest?.(request, socket);
-    if (!isSameApi(request, LOGIN.request))
-      return withPorts(CALLS.find((call) => isSameApi(call.request, request))!.response, () => port);
-    // The header, the client's id and a length of one or two bytes come before the message.
-    const body = Buffer.from(request, 'hex').subarray(23, -1);
-    const answer = login!(body.subarray(body[0]! < 0x80 ? 1 : 2).toString());
-    return answer === null ? REFUSAL.response : loginResponse(answer);
-  }, tls);
-  const home = mkdtempSync(join(tmpdir(), 'evenkeel-kafka-'));
-  onTestFinished(() => rmSync(home, { recursive: true }));
-  const commandConfig = join(home, 'client.properties');
-  writeFileSync(commandConfig, properties);
-  const options = {
-    bootstrapServer: `${host}:${port}`,
-    commandConfig,
-    env: {},
-    clock: createSystemClock(),
-    note() {},
-  };
-  const outcome = await withClient('direct', options, (client) => client.list(['brokers'], false)).then(
-    () => 'ok',
-    (error) => `${error.code}: ${error.message}`,
-  );
-  expect(outcome).not.toContain('secret');
-  return outcome;
-}
-
-function loginResponse(message: string): string {
-  const body = `${'00'.repeat(8)}${(message.length + 1).toString(16).padStart(2, '0')}${Buffer.from(message).toString('hex')}${'00'.repeat(9)}`;
-  return (body.length / 2).toString(16).padStart(8, '0') + body;
-}
 
 /** The server's side of SCRAM-SHA-512. One that does not check takes any proof, as an impostor would. */
 function scramServer(password: string, { rounds = 4_096, checks = true } = {}): Server['login'] {
@@ -154,6 +92,12 @@ describe('TLS', () => {
       { tls: { ...TLS, maxVersion: 'TLSv1.2' } },
       /protocol version/,
     ],
+    [
+      'an older version as the newest',
+      `${TRUSTING}ssl.protocol=TLSv1.2`,
+      { tls: { ...TLS, minVersion: 'TLSv1.3' } },
+      /protocol version/,
+    ],
   ])('with %s', async (_, properties, server, outcome) => {
     vi.stubEnv('NODE_TLS_REJECT_UNAUTHORIZED', '0');
     vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
@@ -161,6 +105,24 @@ describe('TLS', () => {
     expect(await connect(properties, server)).toMatch(outcome);
   });
 });
+
+it.each(['two-keys.jks', 'two-keys.p12'])(
+  'says that it has taken the first key of %s, if the broker refuses it',
+  async (name) => {
+    const [two, one] = [
+      await readAccess(saved(SSL + store('key', name))),
+      await readAccess(saved(SSL + store('key', 'ec.p12'))),
+    ];
+    const alert = 'TLS: sslv3 alert bad certificate';
+    expect(two.explain(alert)).toMatch(
+      /bad certificate\. ssl\.keystore\.location has 2 keys, and evenkeel has taken the first/,
+    );
+    expect([one.explain(alert), two.explain('connect ECONNREFUSED')]).toEqual([
+      alert,
+      'connect ECONNREFUSED',
+    ]);
+  },
+);
 
 describe('SASL', () => {
   const plain = (password: string) => (message: string) => (message === `\0op\0${password}` ? '' : null);
@@ -233,16 +195,19 @@ describe('SASL', () => {
 });
 
 it.each<[string, RegExp]>([
-  ['security.protocol=SASL_SSL', /sasl\.mechanism .* defaults to GSSAPI.*Kafka's tools can/],
-  [sasl('OAUTHBEARER', 'clientSecret="secret"'), /sasl\.mechanism .* is OAUTHBEARER.*Kafka's tools can/],
-  [sasl('AWS_MSK_IAM', ''), /sasl\.mechanism .* is AWS_MSK_IAM.*Kafka's tools can/],
+  ['security.protocol=SASL_SSL', /sasl\.mechanism .* defaults to GSSAPI.*add --via tools$/],
+  [sasl('OAUTHBEARER', 'clientSecret="secret"'), /login module that does not fit sasl\.mechanism/],
+  [sasl('AWS_MSK_IAM', ''), /sasl\.mechanism .* is AWS_MSK_IAM.*add --via tools$/],
   [sasl('PLAIN \\\n password=secret', ''), /sasl\.mechanism .* must be PLAIN or/],
-  [sasl('SCRAM-SHA-256', 'username=a password=secret tokenauth=true'), /delegation token.*Kafka's tools can/],
-  ['security.protocol=SASL_SSL\nsasl.mechanism=PLAIN', /sasl\.jaas\.config .* is missing.*Kafka's tools can/],
+  [sasl('SCRAM-SHA-256', 'username=a password=secret tokenauth=true'), /delegation token.*add --via tools$/],
+  ['security.protocol=SASL_SSL\nsasl.mechanism=PLAIN', /sasl\.jaas\.config .* is missing.*add --via tools$/],
   [sasl('PLAIN', 'username=a password="secret'), /sasl\.jaas\.config .* must be like/],
-  ['config.providers=file', /config\.providers .*Kafka's tools can/],
-  [`${SSL}ssl.engine.factory.class=a.B`, /ssl\.engine\.factory\.class .*Kafka's tools can/],
-  [`${SSL}ssl.keystore.type=PKCS11`, /ssl\.keystore\.type .*Kafka's tools can/],
+  ['config.providers=file', /config\.providers .*add --via tools$/],
+  [`${SSL}ssl.engine.factory.class=a.B`, /ssl\.engine\.factory\.class .*add --via tools$/],
+  [`${SSL}ssl.keystore.type=PKCS11`, /ssl\.keystore\.type .*add --via tools$/],
+  [`${SSL}ssl.truststore.type=Windows-ROOT`, /ssl\.truststore\.type .*add --via tools$/],
+  [sasl('PLAIN', 'username=a\u00a0password="secret" b'), /sasl\.jaas\.config .* no-break space/],
+  [sasl('PLAIN.', ''), /sasl\.mechanism .* must be PLAIN .* other sign after it$/],
   ['security.protocol=TLS', /security\.protocol .* is TLS, and not PLAINTEXT or SSL/],
   ['ssl.truststore.location=C:\\users\\secret', /Write a backslash as/],
   [SSL + store('trust', 'trust.jks', 'no-secret'), /ssl\.truststore\.location .* password is wrong/],
@@ -258,7 +223,19 @@ it.each<[string, RegExp]>([
     /does not end with a backslash/,
   ],
   [`${SSL}ssl.truststore.location=C:\\kafka\\trust.p12`, /write each backslash/],
-  ['partitioner.class=a.B\nssl.truststore.location=unused', /^ok$/],
+  [
+    'partitioner.class=a.B\nssl.truststore.location=\nssl.protocol=TLSv1.2\nsasl.login.retry.backoff.ms=5',
+    /^ok$/,
+  ],
+  ['ssl.truststore.location=unused', /ssl\.truststore\.location .* no effect.* defaults to PLAINTEXT/],
+  [`${sasl('PLAIN', 'username=a password=secret')}${SSL}`, /sasl\.mechanism .* no effect.* is SSL/],
+  [`${SSL}ssl.trustore.location=a`, /ssl\.trustore\.location .* does not know it/],
+  ['SECURITY_PROTOCOL=SSL', /SECURITY_PROTOCOL .* does not know it/],
+  ['security.protocol="SASL_SSL"', /security\.protocol .* is in quotes.* Remove them$/],
+  [`${SSL}ssl.endpoint.identification.algorithm=""`, /algorithm .* is in quotes/],
+  [`${SSL}ssl.endpoint.identification.algorithm=ldaps`, /algorithm .* is ldaps, and not https or none$/],
+  [`${SSL}ssl.trustmanager.algorithm=Own`, /ssl\.trustmanager\.algorithm .*add --via tools$/],
+  [SSL + store('trust', 'trust.jks', '"store-secret"'), /The quotes around ssl\.truststore\.password count/],
 ])('a file is used, or the error names its setting: case %#', async (properties, outcome) => {
   expect(await connect(properties)).toMatch(outcome);
 });

@@ -36,3 +36,9 @@ convert ec -deststoretype JKS -destkeystore ec.jks -destkeypass key-secret
 convert ec -deststoretype PKCS12 -destkeystore ec.p12
 convert rsa -deststoretype PKCS12 -destkeystore rsa-java8.p12 $old
 rm both.p12 curve.pem ca.key other-ca.key issuer.key rsa.key rsa.pem
+for type in jks:JKS p12:PKCS12; do
+  for name in ec rsa-java8; do
+    keytool -importkeystore -srckeystore $name.p12 -srcstorepass store-secret -srcalias client -destalias $name \
+      -destkeystore "two-keys.${type%:*}" -deststoretype "${type#*:}" -deststorepass store-secret 2>/dev/null
+  done
+done
