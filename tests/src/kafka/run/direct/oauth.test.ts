@@ -38,7 +38,7 @@ async function endpoint(answers: Answer[] = [], scheme = 'http') {
     (request, response) => void serve(request, response),
   );
   await once(server.listen(0, '127.0.0.1'), 'listening');
-  onTestFinished(() => void server.close().closeAllConnections());
+  onTestFinished(() => server.close().closeAllConnections());
   return { url: `${scheme}://localhost:${(server.address() as AddressInfo).port}/token`, requests, server };
 }
 
