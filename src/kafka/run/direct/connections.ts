@@ -72,7 +72,8 @@ class Sockets implements Transport {
         return this.send(to, api, request);
       if (error instanceof NoResponse) throw error;
       if (error instanceof KafkaTSApiError) throw new NoResponse('login', errorText(error));
-      throw new NoResponse(isReady ? 'request' : 'connection', reasonOf(error));
+      if (isReady) throw new NoResponse('request', reasonOf(error));
+      throw new NoResponse('connection', this.#access.explain(reasonOf(error)));
     }
   }
 

@@ -33,7 +33,7 @@ export interface Server {
 /** Lists the brokers with this file, and returns `ok` or the error. */
 export async function connect(
   properties: string | Buffer,
-  { tls, host = 'localhost', login, onRequest }: Server = {},
+  { tls, host = tls ? 'localhost' : '127.0.0.1', login, onRequest }: Server = {},
 ): Promise<string> {
   const port: number = await listen((request, socket) => {
     onRequest?.(request, socket);
@@ -51,7 +51,7 @@ export async function connect(
     clock: createSystemClock(),
     note() {},
   };
-  const outcome = await withClient('direct', options, (client) => client.list(['brokers'], false)).then(
+  const outcome = await withClient('direct', options, (client) => client.list(['brokers'], {})).then(
     () => 'ok',
     (error) => `${error.code}: ${error.message}`,
   );
