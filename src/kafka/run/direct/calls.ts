@@ -37,7 +37,7 @@ export async function patiently<T>(
     } catch (error) {
       const waitedMs = clock.now() - startMs;
       if (!(error instanceof Unanswered) || !brokers.hasAnswered || waitedMs >= patienceMs) throw error;
-      if (waitedMs >= SLOW_MS && !isNoted) note(`${error.message}. The run keeps trying`);
+      if (waitedMs >= SLOW_MS && !isNoted) note(`${error.message}. The command keeps trying`);
       isNoted = waitedMs >= SLOW_MS;
       await sleep(clock, REPEAT_MS, signal);
     }

@@ -9,8 +9,8 @@ import { socketsWith, type Transport } from './connections.ts';
 import { LISTERS } from './survey.ts';
 import { writeTopic } from './topics.ts';
 
-/** How long a command that somebody waits for repeats a read, ms. That outlasts the move of a controller. */
-const PATIENCE_MS = 15_000;
+/** How long a command that somebody waits for repeats a read, ms. That is enough to try three brokers. */
+const PATIENCE_MS = 40_000;
 
 /**
  * Returns a client that speaks Kafka's protocol. It connects at its first call.

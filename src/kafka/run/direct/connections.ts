@@ -1,7 +1,8 @@
 // One connection to each broker. The library's own `Cluster` hides why a connection has failed, so this uses its `Broker`.
-import { KafkaTSApiError, setLogger, setTracer } from 'kafka-ts';
+import { API, KafkaTSApiError, setLogger, setTracer } from 'kafka-ts';
 import { Broker } from 'kafka-ts/dist/broker.js';
 import type { Api } from 'kafka-ts/dist/utils/api.js';
+import { withTimeout } from 'kafka-ts/dist/utils/timeout.js';
 import { addressText } from '../listings.ts';
 import type { Access } from './access/access.ts';
 import { errorText, NoResponse } from './outcomes.ts';
@@ -11,6 +12,8 @@ export type { Api };
 /** How long Kafka may work on a request, ms. */
 export const TIMEOUT_MS = 30_000;
 const LIMITS = { requestTimeout: TIMEOUT_MS + 5_000, connectTimeout: 10_000 };
+/** This read tests whether a broker reaches the controller, so a command must have time to try another broker, ms. */
+const LIST_MS = 15_000;
 const LACKS_API = /does not support API/;
 const CLOSED_BY_BROKER = /Socket closed|ECONNRESET|EPIPE/;
 
@@ -60,7 +63,11 @@ class Sockets implements Transport {
     try {
       await broker.connect();
       isReady = true;
-      return await broker.sendRequest(api, request);
+      const response = broker.sendRequest(api, request);
+      const isList = api.apiKey === API.LIST_PARTITION_REASSIGNMENTS.apiKey;
+      return await (isList
+        ? withTimeout(response, LIST_MS, 'listing the reassignments timed out')
+        : response);
     } catch (error) {
       // The library throws at the first error code, even if that only names an offline partition.
       if (isReady && error instanceof KafkaTSApiError) return error.response as Response;

@@ -45,6 +45,7 @@ export const LISTERS: Record<ListingName, Lister> = {
     survey.topics = {
       topics,
       liveBrokers: null,
+      ...(unread.size === 0 && { isWhole: true }),
       withOfflineReplicas: [],
       ...(eligible.size > 0 && { eligibleLeaders: eligible }),
       notes,

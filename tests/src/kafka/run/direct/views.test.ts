@@ -52,6 +52,19 @@ it.each([
   expect(replicasIn(await admin.topics())).toEqual([4, 3]);
 });
 
+it('leaves a broker at once that knows that it is fenced', async () => {
+  const kafka = cluster();
+  kafka.stop(1);
+  const others = fakeTransport(kafka);
+  const asked = [];
+  const { admin } = connect(kafka, ({ broker, api, body }) => {
+    if (is(api, FORWARDED[0])) asked.push(broker);
+    return broker === 1 ? others.send({ port: 2 }, api, body) : undefined;
+  });
+  await admin.reassignments();
+  expect(asked).toEqual([2]);
+});
+
 it('names the controller if no broker can pass a call on', async () => {
   const { client } = connect(cluster(), ({ api }) => (is(api, FORWARDED[0]) ? timeout() : undefined));
   await expect(client.list(['topics'], {})).rejects.toThrow(/either the cluster has no controller/);
