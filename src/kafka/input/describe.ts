@@ -23,10 +23,13 @@ const BEGINS_ROW = /^\s*Topic:/;
 const IN_FLIGHT = /\b(?:Adding|Removing) Replicas:\s*\d/;
 const ADDING = new RegExp(String.raw`\bAdding Replicas:[ \t]*(${ID_LIST})`);
 const REMOVING = new RegExp(String.raw`\bRemoving Replicas:[ \t]*(${ID_LIST})`);
+/** This stands in place of the settings of a topic if the cluster has refused to tell them. */
+export const UNKNOWN_SETTINGS = '(settings unknown)';
 const LEFT_ALONE: readonly (readonly [RegExp, string])[] = [
   [/\bMarkedForDeletion:\s*true/, BEING_DELETED],
   [/\b(?:Live)?Observers:\s*\d|"observers":\s*\[\s*\{/, 'has observers'],
   [/confluent\.placement\.constraints=\{/, 'has placement constraints'],
+  [/\(settings unknown\)/, 'has settings that cannot be read'],
 ];
 const OFFLINE = new RegExp(String.raw`\bOffline:[ \t]*(${ID_LIST})`);
 const ELR = new RegExp(String.raw`\bElr:[ \t]*(${ID_LIST})`);

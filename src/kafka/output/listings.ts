@@ -1,4 +1,5 @@
 // Writes what a cluster has said in the formats of Kafka's tools, so that a plan can be made again from the saved files.
+import { UNKNOWN_SETTINGS } from '../input/describe.ts';
 import { nameOf, type Listing, type Partition, type Topic } from '../model.ts';
 
 /** A broker as Kafka lists it. */
@@ -18,7 +19,7 @@ export function topicsText(
   settings: ReadonlyMap<string, readonly string[]>,
 ): string {
   const header = ({ name, id, partitions }: Topic): string =>
-    `Topic: ${name}${id === null ? '' : `\tTopicId: ${id}`}\tPartitionCount: ${partitions.length}\tConfigs: ${settings.get(name)?.join() ?? ''}\n`;
+    `Topic: ${name}${id === null ? '' : `\tTopicId: ${id}`}\tPartitionCount: ${partitions.length}\tConfigs: ${settings.get(name)?.join() ?? UNKNOWN_SETTINGS}\n`;
   const line = (row: Partition): string => {
     const { topic, partition, replicas, state, adding, removing = [] } = row;
     const eligible = eligibleLeaders?.get(nameOf(row));

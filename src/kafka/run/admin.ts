@@ -46,7 +46,7 @@ export interface Admin {
 
   /** Describes the wanted topics, or all topics by default. The result may include topics that were not asked for. */
   topics(wanted?: readonly string[]): Promise<Map<string, Topic>>;
-  /** Reads the live brokers, with their throttle rates and cordons. It may leave out the settings of those that are not `needed`. */
+  /** Reads the live brokers, with their throttle rates and cordons. One that is not `needed` may count as down if it does not answer. */
   brokers(needed: ReadonlySet<number>): Promise<Pick<Cluster, 'brokers' | 'defaults' | 'cordoned'>>;
   reassignments(): Promise<Map<string, Reassignment>>;
   /**

@@ -68,7 +68,9 @@ export class DirectAdmin implements Admin {
   }
 
   logDirs(only: LogDirFilter): Promise<LogDirs | CallFailure> {
-    return this.#calls.read(() => describeLogDirs(this.#brokers, only)).then(logDirsOf, returnCallFailure);
+    return this.#calls
+      .read(() => describeLogDirs(this.#brokers, only))
+      .then(({ rows }) => logDirsOf(rows), returnCallFailure);
   }
 
   async execute(moves: readonly Move[], isAdditional: boolean): Promise<Executed> {

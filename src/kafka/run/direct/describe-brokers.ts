@@ -14,10 +14,12 @@ import { RESOURCE, SOURCE } from './settings.ts';
 
 const CORDON_KEYS = ['cordoned.log.dirs', 'log.dirs', 'log.dir'];
 
+type Failures = Map<number, CallFailure>;
+
 /** The answers of some brokers, and why the others have given none. */
 interface Answers<T> {
   readonly answers: Map<number, T>;
-  readonly failures: Map<number, CallFailure>;
+  readonly failures: Failures;
 }
 
 async function askEach<T>(nodes: readonly Node[], ask: (node: Node) => Promise<T>): Promise<Answers<T>> {
@@ -31,7 +33,7 @@ async function askEach<T>(nodes: readonly Node[], ask: (node: Node) => Promise<T
 }
 
 /** Throws a failure that names all of these brokers, if there are any. */
-function failFor(call: string, failures: ReadonlyMap<number, CallFailure>): void {
+function failFor(call: string, failures: Failures): void {
   const [first] = failures.values();
   if (first instanceof Refusal) throw first;
   if (first !== undefined)
@@ -58,7 +60,10 @@ export async function listBrokers(brokers: Brokers): Promise<ListedBroker[]> {
 }
 
 /** Returns the directories of the brokers that answer. It fails if none does, or if one that `only` names does not. */
-export async function describeLogDirs(brokers: Brokers, only: LogDirFilter): Promise<BrokerLogDirs[]> {
+export async function describeLogDirs(
+  brokers: Brokers,
+  only: LogDirFilter,
+): Promise<{ rows: BrokerLogDirs[]; failures: Failures }> {
   const call = 'describing the log directories';
   const wanted = new Set(only.topics);
   const metadata = await brokers.metadata([...wanted]);
@@ -93,12 +98,12 @@ export async function describeLogDirs(brokers: Brokers, only: LogDirFilter): Pro
     }));
   });
   if (answers.size === 0 || only.brokers !== undefined) failFor(call, failures);
-  return Array.from(answers, ([broker, logDirs]) => ({ broker, logDirs }));
+  return { rows: Array.from(answers, ([broker, logDirs]) => ({ broker, logDirs })), failures };
 }
 
 /**
  * Reads each live broker's own rates, its cordons from any source, and the default rates. Only a broker itself tells its settings.
- * @param needed The brokers that must answer. Another one that does not counts as having no settings.
+ * @param needed The brokers that must answer. Another one that does not is left out, like one that is down.
  */
 export async function describeConfigs(brokers: Brokers, needed: ReadonlySet<number>): Promise<BrokerConfigs> {
   const call = 'describing the settings';
@@ -122,6 +127,9 @@ export async function describeConfigs(brokers: Brokers, needed: ReadonlySet<numb
     return new Map(own.map(({ name, value }) => [name, value]));
   };
   const [{ answers, failures }, defaults] = await Promise.all([askEach(live, ask), ask(null)]);
-  failFor(call, new Map([...failures].filter(([id]) => needed.has(id))));
-  return { brokers: new Map(live.map(({ nodeId }) => [nodeId, answers.get(nodeId) ?? new Map()])), defaults };
+  failFor(
+    call,
+    new Map([...failures].filter(([id, failure]) => needed.has(id) || failure instanceof Refusal)),
+  );
+  return { brokers: answers, defaults };
 }

@@ -1,7 +1,6 @@
 // Reads topics, their settings and their reassignments.
 import { API, API_ERROR } from 'kafka-ts';
-import { compareStrings } from '../../../../placement/model/index.ts';
-import { meaningOf } from '../../input/describe.ts';
+import { meaningOf, UNKNOWN_SETTINGS } from '../../input/describe.ts';
 import { nameOf, type Replicas, type Topic } from '../../model.ts';
 import { unlessCallFailure, type CallFailure } from '../call-failure.ts';
 import { LISTS } from '../throttle/settings.ts';
@@ -34,11 +33,13 @@ export async function reassignmentsIn(brokers: Brokers): Promise<Flights> {
 }
 
 export interface Described {
-  /** The topics that could be read, sorted by name. */
+  /** The topics that could be read. */
   readonly topics: Topic[];
   /** The settings that matter of each, as `key=value`. */
   readonly settings: ReadonlyMap<string, readonly string[]>;
-  /** Why each topic that exists could not be read. */
+  /** The topics of which only the partitions could be read. */
+  readonly withoutSettings: Topic[];
+  /** Why each topic that exists could not be read in full. */
   readonly unread: ReadonlyMap<string, CallFailure>;
 }
 
@@ -74,7 +75,10 @@ export async function describeTopics(brokers: Brokers, names: readonly string[] 
   const topics = rows.flatMap((row) => (settings.has(row.name) ? topicOf(row, settings.get(row.name)!) : []));
   // Only a listing of all topics can do without some.
   for (const failure of unread.values()) if (topics.length === 0 || names !== null) throw failure;
-  return { topics: topics.sort((a, b) => compareStrings(a.name, b.name)), settings, unread };
+  const withoutSettings = rows
+    .filter(({ name }) => unread.has(name))
+    .map((row) => topicOf(row, [UNKNOWN_SETTINGS]));
+  return { topics, withoutSettings, settings, unread };
 }
 
 function topicOf(
@@ -120,7 +124,7 @@ export async function eligibleLeaders(
         const ids = elr.length > 0 ? elr : lastKnownElr;
         if (leaderId < 0 && ids.length > 0) eligible.set(nameOf({ topic: topic!, partition }), ids);
       }
-    if (!page?.nextCursor) break;
+    if (!page?.nextCursor || JSON.stringify(page.nextCursor) === JSON.stringify(cursor)) break;
     cursor = page.nextCursor;
   }
   return eligible;

@@ -1,4 +1,5 @@
 // Asks the cluster for the inputs of a plan.
+import { compareStrings } from '../../../../placement/model/index.ts';
 import { inFlightNotes } from '../../input/describe.ts';
 import { logDirsOf } from '../../input/log-dirs.ts';
 import { nameOf, partitionsOf, without, type Partition } from '../../model.ts';
@@ -9,7 +10,7 @@ import type { ListingName } from '../listings.ts';
 import type { Brokers } from './brokers.ts';
 import { describeConfigs, describeLogDirs, listBrokers } from './describe-brokers.ts';
 import { describeTopics, eligibleLeaders, reassignmentsIn, type Flights } from './describe-topics.ts';
-import { MissingApi } from './outcomes.ts';
+import { MissingApi, Unanswered } from './outcomes.ts';
 
 type Lister = (
   brokers: Brokers,
@@ -20,17 +21,20 @@ type Lister = (
 /** Each adds one listing to the survey. */
 export const LISTERS: Record<ListingName, Lister> = {
   async topics(brokers, survey, { mayHaveNoTopic, note }) {
-    const flights = await reassignmentsIn(brokers).catch((error: unknown): Flights => {
+    const flights = await reassignmentsIn(brokers).catch((error: unknown): Flights | null => {
       if (!(error instanceof MissingApi)) throw error;
       note('this cluster cannot list its reassignments, so any that are in flight are unknown');
-      return new Map();
+      return null;
     });
-    const { topics: all, settings, unread } = await describeTopics(brokers, null);
-    for (const failure of unread.values()) note(`${failure.message}. So that topic is left out`);
+    const { topics: read, withoutSettings, settings, unread } = await describeTopics(brokers, null);
+    if (flights !== null && !brokers.isProven)
+      throw new Unanswered('describing the topics', 'the broker has stopped answering');
+    for (const failure of unread.values()) note(`${failure.message}. So no plan changes that topic`);
+    const all = [...read, ...withoutSettings].sort((a, b) => compareStrings(a.name, b.name));
     if (all.length === 0 && mayHaveNoTopic === true) return;
     if (all.length === 0) throw new CallFailure('describing the topics', NO_TOPIC);
     const atTarget = (row: Partition): Partition => {
-      const flight = flights.get(nameOf(row));
+      const flight = flights?.get(nameOf(row));
       if (flight === undefined) return row;
       const { addingReplicas: adding, removingReplicas: removing } = flight;
       return { ...row, replicas: without(row.replicas, removing), adding, removing };
@@ -45,7 +49,7 @@ export const LISTERS: Record<ListingName, Lister> = {
     survey.topics = {
       topics,
       liveBrokers: null,
-      ...(unread.size === 0 && { isWhole: true }),
+      ...(unread.size === withoutSettings.length && { isWhole: true }),
       withOfflineReplicas: [],
       ...(eligible.size > 0 && { eligibleLeaders: eligible }),
       notes,
@@ -63,8 +67,14 @@ export const LISTERS: Record<ListingName, Lister> = {
     };
     survey.texts.set('brokers', brokersListing(all));
   },
-  async logDirs(brokers, survey) {
-    const rows = await describeLogDirs(brokers, {});
+  async logDirs(brokers, survey, { note }) {
+    const { rows, failures } = await describeLogDirs(brokers, {});
+    // A broker whose disks are unknown counts as having a failed one, so that a plan cannot overfill it.
+    for (const [broker, { message: error }] of failures) {
+      if (survey.brokers?.failed?.includes(broker) === true) continue;
+      note(`the disks of broker ${broker} are unknown, since ${error}`);
+      rows.push({ broker, logDirs: [{ error, partitions: [] }] });
+    }
     survey.logDirs = logDirsOf(rows);
     survey.texts.set('logDirs', `${JSON.stringify({ brokers: rows, version: 1 })}\n`);
   },

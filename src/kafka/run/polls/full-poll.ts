@@ -19,8 +19,8 @@ export class FullPolls {
   isInFlight = false;
   /** The result of the last full poll. */
   last: Cluster | null = null;
-  /** The brokers of the moves. */
-  readonly planBrokers: ReadonlySet<number>;
+  /** The brokers that a poll waits for if they are listed as live: at first, those of the moves. */
+  needed: ReadonlySet<number>;
   readonly #admin: Admin;
   readonly #neighbours: Neighbours;
   readonly #note: (text: string) => void;
@@ -42,8 +42,8 @@ export class FullPolls {
     this.#note = note;
     this.#moves = new Map(moves.map((move) => [nameOf(move), move]));
     this.#topics = new Set(topicsOf(moves));
-    this.planBrokers = new Set(moves.flatMap(({ from, to }) => [...from, ...to]));
-    this.#brokers = new Set(this.planBrokers);
+    this.needed = new Set(moves.flatMap(({ from, to }) => [...from, ...to]));
+    this.#brokers = new Set(this.needed);
   }
 
   /**
@@ -56,7 +56,7 @@ export class FullPolls {
     const moving = justRead ?? (await this.#admin.reassignments());
     this.isInFlight = this.inFlight({ moving }).length > 0;
     const topics = await this.#admin.topics(wanted?.filter((name) => this.#topics.has(name)));
-    const settings = await this.#admin.brokers(this.planBrokers);
+    const settings = await this.#admin.brokers(this.needed);
     if (settings.brokers !== null) this.#compareBrokers(settings.brokers);
     this.#emptyPolls = topics.size === 0 ? this.#emptyPolls + 1 : 0;
     if (this.#emptyPolls > 0 && this.#emptyPolls < POLLS_TO_MISS)

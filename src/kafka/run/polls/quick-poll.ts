@@ -109,7 +109,7 @@ export class QuickPolls {
 
   async #brokers({ cluster, moving, blocked }: Waiting): Promise<Finding> {
     const { admin, fullPolls, throttles } = this.#context;
-    const now = { ...cluster, ...(await admin.brokers(fullPolls.planBrokers)) };
+    const now = { ...cluster, ...(await admin.brokers(fullPolls.needed)) };
     const moves = [...moving, ...blocked].filter((move) => partitionIn(cluster, move) !== undefined);
     const textOf = (each: Cluster): string =>
       JSON.stringify([

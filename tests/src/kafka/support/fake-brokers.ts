@@ -13,7 +13,7 @@ const CORDON = 'cordoned.log.dirs';
 /** One request. It is named after the call of a tool that does the same, so that a test can serve both ways. */
 export class Request implements Call {
   readonly #kafka: FakeKafka;
-  readonly #broker: number;
+  readonly broker: number;
   readonly #key: number;
   readonly #body;
   readonly rows: Row[];
@@ -22,7 +22,7 @@ export class Request implements Call {
 
   constructor(kafka: FakeKafka, broker: number, { apiKey }: { apiKey: number }, body) {
     this.#kafka = kafka;
-    this.#broker = broker;
+    this.broker = broker;
     this.#key = apiKey;
     this.#body = body;
     this.rows = (apiKey === API.ALTER_PARTITION_REASSIGNMENTS.apiKey ? body.topics : []).flatMap(
@@ -63,7 +63,7 @@ export class Request implements Call {
   }
 
   run() {
-    const isOk = this.#kafka.live.includes(this.#broker);
+    const isOk = this.#kafka.live.includes(this.broker);
     if (isOk) this.response = this.#answer();
     return { isOk, stdout: '', stderr: isOk ? '' : 'connect ECONNREFUSED' };
   }
@@ -121,8 +121,8 @@ export class Request implements Call {
     const { topics, brokers, defaults } = this.#kafka;
     if (resourceType === TOPIC) return topics.get(resourceName)?.configs;
     if (resourceName === '') return defaults;
-    if (Number(resourceName) !== this.#broker) throw new Error('only a broker itself has its settings');
-    return brokers.get(this.#broker)!.configs;
+    if (Number(resourceName) !== this.broker) throw new Error('only a broker itself has its settings');
+    return brokers.get(this.broker)!.configs;
   }
 
   #describe(resource) {
@@ -137,7 +137,7 @@ export class Request implements Call {
         configSource,
       })),
       ...(isBroker ? [{ name: 'log.dirs', value: '/data', configSource: 4 }] : []),
-      ...(isBroker && this.#kafka.cordonedAtStart.has(this.#broker)
+      ...(isBroker && this.#kafka.cordonedAtStart.has(this.broker)
         ? [{ name: CORDON, value: '*', configSource: 4 }]
         : []),
     ];
@@ -216,7 +216,7 @@ export class Request implements Call {
   }
 
   #logDirs() {
-    const broker = this.#broker;
+    const broker = this.broker;
     const { hasFailedDisk, strays } = this.#kafka.brokers.get(broker)!;
     const isAsked = (name: string) => this.#body.topics?.some(({ topic }) => topic === name) ?? true;
     const topics = this.#kafka.partitions

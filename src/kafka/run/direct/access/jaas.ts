@@ -51,7 +51,7 @@ export function readJaas(entry: string): { module: string; options: Map<string, 
   const rest = text.slice(head[0].length);
   const matches = [...rest.matchAll(OPTION)];
   const length = matches.reduce((sum, [all]) => sum + all.length, 0);
-  if (!['', ';'].includes(rest.slice(length).trim())) return null;
+  if (rest.slice(length).trim() !== ';') return null;
   const options = matches.map(
     ([, key, double, single, bare]) => [key!, bare ?? unescaped(double ?? single!)] as const,
   );

@@ -86,7 +86,7 @@ export class Properties {
     if (found !== undefined) return found;
     const allowed = choices.join(' or ');
     // The value is not shown, since it may have taken in the next line, and so a password.
-    if (!/^[\w.:-]{0,59}\w$/.test(value))
+    if (!/^[\w.-]{0,59}\w$/.test(value))
       throw this.error(
         key,
         `must be ${allowed}, in plain ASCII, and with no comment, backslash or other sign after it`,

@@ -44,7 +44,9 @@ function parseJava(text: string, path: string): Map<string, string> {
 /** As in kcat, a backslash is an ordinary character. */
 function parseLibrdkafka(text: string, path: string): Map<string, string> {
   const values = new Map<string, string>();
+  let [sections, securedSection] = [0, -1];
   for (const [at, line] of text.split(/\r\n?|\n/).entries()) {
+    if (line.trim().startsWith('[')) sections++;
     if (NO_SETTING.test(line.trim())) continue;
     const [, key, value = ''] = /^([\w.-]+)\s*=\s*(.*)$/s.exec(line.trim()) ?? [];
     if (key === undefined)
@@ -54,6 +56,11 @@ function parseLibrdkafka(text: string, path: string): Map<string, string> {
     // The file may have a section for each of several clusters.
     if (SECURITY.test(key) && (values.get(key) ?? value) !== value)
       throw invalid(`${key} in ${path} has a second value in line ${at + 1}. Remove one of them`);
+    if (SECURITY.test(key) && ![-1, sections].includes(securedSection))
+      throw invalid(
+        `${path} has security settings in several sections, such as ${key} in line ${at + 1}. Keep only one section`,
+      );
+    if (SECURITY.test(key)) securedSection = sections;
     values.set(key, value);
   }
   return values;

@@ -6,24 +6,36 @@ import { SECURITY } from './syntax.ts';
 const HARMLESS = [
   // These only say how to use something else, which is itself used or refused.
   /^ssl\.(?:(?:key|trust)store\.(?:type|password)|key\.password|protocol|enabled\.protocols|endpoint\.identification\.algorithm)$/,
-  /^(?:enable\.ssl\.certificate\.verification|sasl\.kerberos\.service\.name|sasl\.oauthbearer\.\w+\.claim\.name)$/,
+  /^(?:enable\.ssl\.certificate\.verification|sasl\.kerberos\.(?:service\.name|min\.time\.before\.relogin)|sasl\.oauthbearer\.\w+\.claim\.name)$/,
   // These tune the timing of a login.
   /^sasl\.login\.(?:refresh|retry|connect|read)\.[\w.]+$/,
   // Only brokers read these, and operators often copy them along.
   /^(?:ssl\.client\.auth|sasl\.enabled\.mechanisms|\w+(?:\.mechanism)?\.inter\.broker\.protocol)$/,
   /^sasl\.oauthbearer\.(?:jwks|expected|clock)\.[\w.]+$/,
 ];
+/** The settings that are harmless with their default value. */
+const HARMLESS_VALUES: Readonly<Record<string, RegExp>> = {
+  'enable.sasl.oauthbearer.unsecure.jwt': /^false$/i,
+  'sasl.mechanism': /^GSSAPI$/,
+};
 /** The settings that load Java code, or that restrict TLS in ways which are not translated. */
 const NEEDS_JAVA =
   /^(?:(?:sasl|ssl)\.[\w.]+\.class|security\.providers|ssl\.(?:provider|cipher\.suites|secure\.random\.implementation)|sasl\.oauthbearer\.assertion\.[\w.]+)$/;
 
 /** @throws EvenkeelError `invalid_argument` */
 export function refuseUnused(properties: Properties, protocol: string): void {
-  const key = properties.unread.find(
-    (each) => SECURITY.test(each) && !HARMLESS.some((kind) => kind.test(each)),
-  );
+  // Without a protocol, any such setting shows that the user expects more than plain text.
+  const isPlainByDefault = !properties.get('security.protocol');
+  const prefixed = properties.unread.find((each) => isPlainByDefault && each.endsWith('.security.protocol'));
+  if (prefixed !== undefined)
+    throw properties.error(prefixed, 'has no effect with its prefix. Add security.protocol');
+  const isHarmless = (each: string): boolean =>
+    HARMLESS_VALUES[each]?.test(properties.get(each) ?? '') ??
+    (HARMLESS.some((kind) => kind.test(each)) &&
+      !(isPlainByDefault && /^(?:enable\.)?ssl\.(?!protocol$)/.test(each)));
+  const key = properties.unread.find((each) => SECURITY.test(each) && !isHarmless(each));
   if (key === undefined) return;
-  const layer = /^(ssl|sasl)\./.exec(key)?.[1]!.toUpperCase();
+  const layer = /^(?:enable\.)?(ssl|sasl)\./.exec(key)?.[1]!.toUpperCase();
   // Without the equals sign, a name may have taken in its value.
   const [name = key] = /^\W*[\w.-]+/.exec(key) ?? [];
   if (layer !== undefined && !protocol.includes(layer))

@@ -93,3 +93,19 @@ it.each<[string, RegExp]>([
 ])('refuses a setting by its name: case %#', async (properties, outcome) => {
   expect(await connect(properties)).toMatch(outcome);
 });
+
+it.each([
+  ['[dev]\nenable.ssl.certificate.verification=false\n[prod]\nsecurity.protocol=SSL', /in several sections/],
+  [
+    'ssl.endpoint.identification.algorithm=https',
+    /has no effect, since security.protocol defaults to PLAINTEXT/,
+  ],
+  ['admin.security.protocol=SSL', /has no effect with its prefix/],
+  ['security.protocol=SSL\\\nssl.key.password:secret', /security.protocol .* must be PLAINTEXT or/],
+  [
+    'security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config=a.PlainLoginModule required username=a password=b\nscope=c;',
+    /sasl.jaas.config .* must be like/,
+  ],
+])('refuses %j, which would connect otherwise than it says', async (text, message) => {
+  expect(await connect(text)).toMatch(message);
+});

@@ -1,11 +1,12 @@
 // What the direct way does if brokers disagree, stay silent or lack something.
 import { API, API_ERROR } from 'kafka-ts';
 import { expect, it } from 'vitest';
+import { readTopics } from '../../../../../src/kafka/index.ts';
 import { clientOver } from '../../../../../src/kafka/run/direct/client.ts';
 import { NoResponse } from '../../../../../src/kafka/run/direct/outcomes.ts';
 import { topic } from '../../support/clusters.ts';
 import { fakeTransport } from '../../support/fake-brokers.ts';
-import { FakeKafka, FOLLOWER_LIST } from '../../support/fake-kafka.ts';
+import { FakeKafka, FOLLOWER_LIST, isMoving, PARTITION_BYTES } from '../../support/fake-kafka.ts';
 import { Operator } from '../../support/runs.ts';
 
 const is = (api, other) => api.apiKey === other.apiKey;
@@ -86,18 +87,24 @@ it('keeps what the others say if two listed brokers do not answer, and names bot
   const { brokers, logDirs, texts } = await client.list(['topics', 'brokers', 'logDirs', 'configs'], {});
   expect([brokers.failed, [...logDirs.replicas.keys()], notes]).toEqual([[3, 4], [1, 2], []]);
   expect(texts.get('brokers')).toMatch(/id: 3 .* -> ERROR/);
-  expect((await admin.brokers(new Set([1, 2]))).brokers.size).toBe(4);
+  expect((await admin.brokers(new Set([1, 2]))).brokers.size).toBe(2);
   await expect(admin.brokers(new Set([2, 3, 4]))).rejects.toThrow(/settings of brokers 3.* 4 failed/);
 });
 
-it('leaves out a topic whose settings are refused, and names it', async () => {
+it('leaves a topic alone whose settings are refused, and names it', async () => {
   const { client, admin, notes } = connect(cluster(), async ({ api, usual }) => {
     if (!is(api, API.DESCRIBE_CONFIGS)) return undefined;
     const refusal = { errorCode: API_ERROR.TOPIC_AUTHORIZATION_FAILED };
     const { results } = await usual();
     return { results: results.map((row) => (row.resourceName === 'b' ? { ...row, ...refusal } : row)) };
   });
-  expect((await client.list(['topics'], {})).topics.topics.map(({ name }) => name)).toEqual(['a']);
+  const { topics, texts } = await client.list(['topics'], {});
+  for (const listing of [topics, readTopics(texts.get('topics'), 'saved')])
+    expect(listing.topics.map(({ leftAlone }) => leftAlone)).toEqual([
+      null,
+      'has settings that cannot be read',
+    ]);
+  expect([...(await admin.topics()).keys()]).toEqual(['a']);
   expect(notes).toEqual([
     expect.stringMatching(/^describing topic b failed: .* DescribeConfigs on the topics/),
   ]);
@@ -167,4 +174,39 @@ it('stops at a refused throttle, and then runs without one if it is told to', as
   await expect(operator.finish()).rejects.toThrow(/INVALID_CONFIG\. .* add --no-throttle/);
   expect(await operator.finish({ isUnthrottled: true })).toMatchObject({ emptied: [3] });
   expect([operator.callsOf('--alter').length, operator.claims]).toEqual([1, null]);
+});
+
+it('gives no replica to a broker that does not tell its disks', async () => {
+  const { client, notes } = connect(cluster(), ({ broker, api }) =>
+    broker === 4 && is(api, API.DESCRIBE_LOG_DIRS) ? timeout() : undefined,
+  );
+  expect([...(await client.list(['brokers', 'logDirs'], {})).logDirs.failed]).toEqual([4]);
+  expect(notes).toEqual([expect.stringContaining('the disks of broker 4 are unknown')]);
+});
+
+/** Returns a run that was interrupted with its throttled copies in flight. */
+async function interrupted() {
+  const kafka = new FakeKafka([1, 2, 3], topic('a', '3,1 1,3'));
+  kafka.bytesPerTick = PARTITION_BYTES / 20;
+  const operator = Object.assign(new Operator(kafka, { remove: [3] }), { way: 'direct' });
+  operator.after('--execute', () => operator.interrupt());
+  await expect(operator.finish()).rejects.toThrow('interrupted');
+  return { kafka, operator };
+}
+
+it('lifts its throttle if it is resumed without one', async () => {
+  const { kafka, operator } = await interrupted();
+  let isFreed = false;
+  operator.onPause = () => (isFreed ||= kafka.partitions.some(isMoving) && kafka.settings.length === 0);
+  await operator.finish({ isUnthrottled: true });
+  expect(isFreed).toBe(true);
+});
+
+it('cancels beside a listed broker that does not answer, and remembers its rate', async () => {
+  const { kafka, operator } = await interrupted();
+  operator.around = (call) =>
+    call.broker === 3 ? { isOk: false, stdout: '', stderr: 'the request timed out' } : call.run();
+  const { cancelled, notes } = await operator.cancel();
+  expect([cancelled.length, kafka.partitions.some(isMoving)]).toEqual([2, false]);
+  expect(notes.find(({ code }) => code === 'throttle_left').names).toEqual(['broker 3']);
 });
