@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { cordonedAmong, readBrokerConfigs } from '../../../src/kafka/index.ts';
+import { cordonedAmong, readBrokerConfigs } from '../../../src/kafka/input/broker-configs.ts';
 import { runCli } from '../../support/worlds/cli.ts';
 import { describeText, topic } from './support/clusters.ts';
 import { FakeKafka, isMoving } from './support/fake-kafka.ts';

@@ -59,12 +59,19 @@ function writer(state, seed) {
 }
 
 async function readAll(state) {
-  const counts = ['countLevels', 'countSpreads', 'countReplication', 'countBelowMinInSync', 'countRules'];
-  const names = [...counts, 'findZoneBreaches', 'countZoneFigures', 'sumShardLoad', 'countLoads'];
+  const counts = [
+    views.countLevels,
+    views.countSpreads,
+    views.countReplication,
+    views.countBelowMinInSync,
+    views.countRules,
+    views.findZoneBreaches,
+    views.countZoneFigures,
+    views.sumShardLoad,
+    views.countLoads,
+  ];
   return {
-    ...Object.fromEntries(
-      await Promise.all(names.map(async (name) => [name, await views[name](state, clock)])),
-    ),
+    counts: await Promise.all(counts.map((count) => count(state, clock))),
     causes: await views.countCauses(views.Conditions.byRows(state), clock),
     failed: await listFailedCopies(state, clock),
     shares: await views.withShares(state, clock, async (table) =>

@@ -19,7 +19,8 @@ export interface Standing {
 export async function readStanding(client: AdminClient, wide: boolean): Promise<Standing> {
   const answer = await client.call('placement.shares', { limit: wide ? MOST_RANKED : MOST_ROWS });
   const items = [...answer.items];
-  for (let offset = MOST_RANKED; wide && offset < answer.outOfLevel; offset += MOST_RANKED)
+  const wanted = wide ? answer.outOfLevel : 0;
+  for (let offset = MOST_RANKED; offset < wanted; offset += MOST_RANKED)
     items.push(...(await client.call('placement.shares', { offset, limit: MOST_RANKED })).items);
   return {
     unbalanced: answer.outOfLevel,
