@@ -60,7 +60,7 @@ export const LISTERS: Record<ListingName, Lister> = {
     const all = await listBrokers(brokers);
     const failed = all.filter(({ error }) => error !== undefined).map(({ id }) => id);
     survey.brokers = {
-      source: 'the cluster',
+      source: "the cluster's listing",
       live: all.filter(({ isFenced }) => !isFenced).map(({ id }) => id),
       racks: new Map(all.map(({ id, rack }) => [id, rack || null])),
       ...(failed.length > 0 && { failed }),

@@ -180,6 +180,14 @@ describe('kafka run', () => {
     ]);
   });
 
+  it.each([
+    [['--no-throttle', '--throttle', '1MB']],
+    [['--throttle', '1MB', '--no-throttle']],
+    [['--cancel', '--throttle', '1MB']],
+  ])('refuses %j', async (args) => {
+    expect(await run(args)).toMatchObject({ code: 2, note: expect.stringContaining('--throttle') });
+  });
+
   it('names a variable that it cannot read', async () => {
     expect(await run([], { env: { THROTTLE: 'fast' } })).toMatchObject({
       code: 2,
