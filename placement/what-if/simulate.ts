@@ -132,7 +132,9 @@ export function simulate(
     const byHand = event === null ? [] : happen(cluster, event, i);
     log.update();
     const untilMs = cluster.nowMs + (events[i + 1]?.afterMs ?? Infinity);
-    const untilPass = events[i + 1]?.afterPasses ?? Infinity;
+    // An event that met a cluster without shards would seem to harm nobody.
+    const placesFirst = i === 0 && file.assignments.length === 0;
+    const untilPass = placesFirst ? Infinity : (events[i + 1]?.afterPasses ?? Infinity);
     const { end, passes, steps, ...run } = runPhase(cluster, planner, log, { maxPasses, untilMs, untilPass });
     const { waiting, unplaceable, unspread, conflicts, levels } = plan(cluster.snapshot(), cluster.reports());
     const head = {

@@ -1,8 +1,10 @@
+import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { loadsAfter } from '../../console/src/plan/measures.ts';
 import { atOnce, readChanges, sourceOf } from '../../console/src/what-if/changes.ts';
 import { preview, type Preview } from '../../console/src/what-if/preview.ts';
-import { planFile } from '../../placement/what-if/index.ts';
+import { parseClusterFile } from '../../src/cluster-file/index.ts';
+import { planFile, simulate } from '../../placement/what-if/index.ts';
 import type { ClusterFile } from '../../placement/model/index.ts';
 import { fileOf, JOBS, JOBS_LABEL } from './cluster.ts';
 
@@ -82,4 +84,21 @@ it('a preview warns of the zone losses that the moves which are due already woul
     }),
   });
   expect(tried(cluster).warnings).toEqual([expect.stringContaining('appends of 2 shards, instead of 0')]);
+});
+
+const RACKS = parseClusterFile(readFileSync('examples/racks.json', 'utf8'));
+const RUNNING_RACKS = simulate(RACKS, { events: [] }).phases[0]!.cluster;
+const harmOf = ({ outages }: Preview) => outages.map(({ text }) => text);
+
+it('a file without assignments is judged like the same cluster running', () => {
+  const [file, running] = [RACKS, RUNNING_RACKS].map((cluster) => tried(cluster, 'lose-zone:a'));
+  expect(harmOf(file)).not.toEqual([]);
+  expect([harmOf(file), file.sides, file.moves]).toEqual([harmOf(running), running.sides, running.moves]);
+});
+
+it('a change applies to the cluster as the earlier ones have left it', () => {
+  const eventsOf = (...sources: string[]) =>
+    readChanges(sources, RACKS.brokers).flatMap(({ events }) => events);
+  expect(eventsOf('add:1:c', 'lose-zone:c').slice(1)).toEqual([{ down: 'c1' }, { down: 'new1' }]);
+  expect(eventsOf('lose-zone:a', 'lose:a1', 'lose-zone:a')).toEqual([{ down: 'a1' }, { down: 'a2' }]);
 });

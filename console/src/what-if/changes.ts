@@ -17,6 +17,8 @@ export type Field =
 
 interface Scene {
   readonly brokers: readonly Broker[];
+  /** The zone of each broker that serves once the earlier changes have happened. */
+  readonly serving: Map<string, string | null>;
   /** Returns an id that no broker has. */
   readonly newId: () => string;
 }
@@ -33,8 +35,20 @@ const HOW_MANY: Field = { label: 'How many', type: 'number', min: 1, max: MAX_AD
 const ANY_ZONE: Field = { label: 'Zone, old or new', type: 'anyZone' };
 const ZONE: Field = { label: 'Zone', type: 'zone' };
 
-function servingIn({ brokers }: Scene, zone: string | undefined): string[] {
-  return brokers.filter((broker) => broker.zone === zone && !isGone(broker)).map(({ id }) => id);
+function servingIn({ serving }: Scene, zone: string | undefined): string[] {
+  return [...serving].flatMap(([id, own]) => (own === zone ? [id] : []));
+}
+
+function join({ serving, newId }: Scene, zone: string | undefined, labels?: Broker['labels']): object {
+  const id = newId();
+  serving.set(id, zone || null);
+  return { join: { id, ...(labels && { labels }), ...(zone && { zone }) } };
+}
+
+/** A broker that is gone already needs no event. An unknown id gets one, so that the simulation names the mistake. */
+function lose({ brokers, serving }: Scene, id: string): object[] {
+  const isKnown = brokers.some((broker) => broker.id === id);
+  return serving.delete(id) || !isKnown ? [{ down: id }] : [];
 }
 
 function tolerance(title: string, key: keyof Policy): Kind {
@@ -53,23 +67,18 @@ export const KINDS: ReadonlyMap<string, Kind> = new Map(
       title: 'Add brokers',
       fields: [HOW_MANY, ANY_ZONE],
       text: (count, zone) => `Add ${counted(Number(count), 'broker')}${zone ? ` in zone ${zone}` : ''}`,
-      events: ({ newId }, count, zone) =>
-        Array.from({ length: Number(count) }, () => ({
-          join: { id: newId(), ...(zone && { zone }) },
-        })),
+      events: (scene, count, zone) => Array.from({ length: Number(count) }, () => join(scene, zone)),
     },
     'add-workers': {
       title: 'Add workers',
       fields: [HOW_MANY, { label: 'Service', type: 'service' }, ANY_ZONE],
       text: (count, service, zone) =>
         `Add ${counted(Number(count), 'worker')} of ${service}${zone ? ` in zone ${zone}` : ''}`,
-      events: ({ brokers, newId }, count, service, zone) => {
+      events: (scene, count, service, zone) => {
         // New workers are like one that runs: with its labels they meet the same constraints.
-        const peers = brokers.filter((broker) => servicesOf(broker).map(shortName).includes(service));
+        const peers = scene.brokers.filter((broker) => servicesOf(broker).map(shortName).includes(service));
         const labels = (peers.find((broker) => !isGone(broker)) ?? peers[0])?.labels;
-        return Array.from({ length: labels ? Number(count) : 0 }, () => ({
-          join: { id: newId(), labels, ...(zone && { zone }) },
-        }));
+        return Array.from({ length: labels ? Number(count) : 0 }, () => join(scene, zone, labels));
       },
     },
     drain: {
@@ -82,7 +91,7 @@ export const KINDS: ReadonlyMap<string, Kind> = new Map(
       title: 'Lose a broker',
       fields: [BROKER],
       text: (id) => `Lose ${id}`,
-      events: (_scene, id) => [{ down: id }],
+      events: (scene, id) => lose(scene, id),
     },
     'drain-zone': {
       title: 'Drain a zone',
@@ -94,7 +103,7 @@ export const KINDS: ReadonlyMap<string, Kind> = new Map(
       title: 'Lose a zone',
       fields: [ZONE],
       text: (zone) => `Lose zone ${zone}`,
-      events: (scene, zone) => servingIn(scene, zone).map((id) => ({ down: id })),
+      events: (scene, zone) => servingIn(scene, zone).flatMap((id) => lose(scene, id)),
     },
     weight: {
       title: 'Change a weight',
@@ -129,7 +138,7 @@ export interface Change {
   /** As it stands in the address. */
   readonly source: string;
   readonly text: string;
-  /** None if the change is not valid, or names a zone without serving brokers or a service without workers. */
+  /** None if the change is not valid or is already true, or if it names a zone without serving brokers or a service without workers. */
   readonly events: readonly object[];
 }
 
@@ -142,13 +151,18 @@ export function readChanges(sources: readonly string[], brokers: readonly Broker
   const ids = new Set(brokers.map(({ id }) => id));
   let added = 0;
   const newId = (): string => (ids.has(`new${++added}`) ? newId() : `new${added}`);
+  const serving = new Map(brokers.filter((broker) => !isGone(broker)).map(({ id, zone }) => [id, zone]));
   return sources.map((source) => {
     const [key = '', ...values] = source.split(':').map((part) => part.replaceAll('~', ':'));
     const kind = KINDS.get(key);
     if (kind === undefined) return { source, text: `${source}: there is no such change`, events: [] };
     const fault = kind.fields.map((field, i) => faultOf(field, values[i] ?? '')).find(Boolean);
     if (fault) return { source, text: `${kind.title}: ${fault}`, events: [] };
-    return { source, text: kind.text(...values), events: kind.events({ brokers, newId }, ...values) };
+    return {
+      source,
+      text: kind.text(...values),
+      events: kind.events({ brokers, serving, newId }, ...values),
+    };
   });
 }
 

@@ -43,16 +43,18 @@ export interface Preview {
   readonly settled: boolean;
 }
 
-export function preview({ cluster, events, streams }: Question): Preview {
-  const {
-    phases,
-    settled,
-    outages = [],
-  } = simulate(cluster, {
+export function preview({ cluster: file, events, streams }: Question): Preview {
+  const simulation = simulate(file, {
     events: parseEvents(JSON.stringify(events), 'the changes'),
     maxPasses: DEFAULT_MAX_PASSES,
     omitZeros: true,
   });
+  const { settled, outages = [] } = simulation;
+  // The changes to a file without assignments are compared with its first placement.
+  const placed =
+    file.assignments.length === 0 && simulation.phases.length > 1 ? simulation.phases[0] : undefined;
+  const cluster = placed?.cluster ?? file;
+  const phases = simulation.phases.filter((phase) => phase !== placed);
   const last = phases.at(-1)!;
   const { waiting, unplaceable, unspread, conflicts } = last;
   const finished = phases.flatMap(({ moves }) => moves);
@@ -80,7 +82,7 @@ export function preview({ cluster, events, streams }: Question): Preview {
     promotions: steps.filter(({ step }) => step === 'promote').length,
     minimumLeaderMoves: last.minimumLeaderMoves,
     load: before === undefined || after === undefined ? null : { before, after },
-    waitMs: last.virtualMs,
+    waitMs: last.virtualMs - (placed?.virtualMs ?? 0),
     settled,
   };
 }
