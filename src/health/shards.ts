@@ -13,7 +13,7 @@ import {
   type ObservedCopy,
 } from '../../placement/model/index.ts';
 import type { BrokenLink, Concerns } from '../node/index.ts';
-import { rowsWithCopyOn, type AssignmentRow, type BrokerRow, type StateView } from '../state/index.ts';
+import { hasUnparkedCopy, type AssignmentRow, type BrokerRow, type StateView } from '../state/index.ts';
 import { isMissing, maintenanceText } from '../views/broker-modes.ts';
 import {
   countCauses,
@@ -193,9 +193,7 @@ const shardsText = (count: number): string => (count === 1 ? '1 shard' : `${coun
 /** Names the missing brokers, since when they are missing, and when their copies are replaced. */
 function brokersCheck(state: StateView, concerns: Concerns | null, due: readonly DueRow[]): Finding {
   const gone = brokersWith(state, (row) => !isServing(row));
-  const needed = gone.filter(
-    (row) => isMissing(row) && rowsWithCopyOn(state, row.id).some(({ parked }) => parked === undefined),
-  );
+  const needed = gone.filter((row) => isMissing(row) && hasUnparkedCopy(state, row.id));
   const lines = needed.map((row) => {
     const isStuck = due.some(
       ({ event, name, copies }) => event === 'restore' && name === row.id && copies === 0,

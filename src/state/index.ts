@@ -28,6 +28,6 @@ export { tokenFields, type TokenRow } from './tables/tokens.ts';
 export * from './types.ts';
 export { liveView } from './view/live-view.ts';
 export { discontinuity, positionAt } from './stamp.ts';
-export { rowsWithCopyOn } from './view/broker-rows.ts';
+export { hasUnparkedCopy, rowsWithCopyOn } from './view/broker-rows.ts';
 export { FOUND, RESTORED, UNPLACED, waitsForDisks } from './waiting.ts';
 export { hasClockEpochs, hasNarrowEpochs } from './epochs.ts';

@@ -1,3 +1,4 @@
+import type { Steps } from '../../placement/layout/index.ts';
 import {
   addTo,
   compareShards,
@@ -8,7 +9,8 @@ import {
   type ShardCause,
 } from '../../placement/model/index.ts';
 import type { Clock } from '../platform/clock.ts';
-import { inSlices } from '../platform/slices.ts';
+import { inSlices, mapInSlices, stepsInSlices } from '../platform/slices.ts';
+import type { AssignmentRow } from '../state/index.ts';
 import { Conditions, type ShardCondition } from './conditions.ts';
 import { perRevision } from './per-revision.ts';
 import { runningCount, type Rows } from './running-count.ts';
@@ -58,29 +60,29 @@ const scanRows = perRevision((state, clock) =>
 /** Counts the shards that are not served, sorted by resource and cause. Each count names one shard as an example. */
 export async function countCauses(conditions: Conditions, clock: Clock): Promise<CauseCount[]> {
   const { state, observed } = conditions;
-  const counts = new Map<string, CauseCount>();
-  // Shards that were parked by hand come last as examples, since the operator already knows about them.
-  const byHand = (shard: string): number => Number(state.assignments.get(shard)?.parked?.untilMs === null);
+  const counts = new Map<string, Tally>();
   // `shard` stands for `shards` shards of its resource, which all share its cause.
   const add = (shard: string, shards: number): void => {
     const { resource } = splitShard(shard);
-    const { cause, ...found } = conditions.of(shard);
-    if (cause === null || !state.resources.has(resource)) return;
-    const broker = state.assignments.get(shard)?.leader ?? null;
-    const next = { ...found, cause, resource, shard, broker, shards };
-    const known = counts.get(`${resource} ${cause}`);
-    const isFirst =
-      known === undefined || (byHand(shard) - byHand(known.shard) || compareWaits(next, known)) < 0;
-    const example = isFirst ? next : known;
-    counts.set(`${resource} ${cause}`, { ...example, shards: shards + (known?.shards ?? 0) });
+    const row = state.assignments.get(shard);
+    const found = conditions.of(shard, row);
+    if (found.cause === null || !state.resources.has(resource)) return;
+    const next = { shard, row, found, forMs: found.forMs };
+    const key = `${resource} ${found.cause}`;
+    const known = counts.get(key);
+    if (known === undefined)
+      return void counts.set(key, { resource, cause: found.cause, shards, example: next });
+    known.shards += shards;
+    if ((byHand(next) - byHand(known.example) || compareWaits(next, known.example)) < 0) known.example = next;
   };
   // If no Raft leader has answered, all shards of a resource have the same cause, so the first one stands for all.
   if (observed === null)
     await inSlices([...state.resources], clock, ([key, { shards }]) => add(`${key}/0`, shards));
   else {
     const { doubtful, unplaced } = await scanRows(state, clock);
-    await inSlices([...new Set([...doubtful, ...conditions.observedShards()])], clock, (shard) =>
-      add(shard, 1),
+    await stepsInSlices(
+      eachOnce(doubtful, conditions.observedShards(), (shard) => add(shard, 1)),
+      clock,
     );
     // Shards without a row are counted together, and the first of them is their example.
     await inSlices(unplaced, clock, ([key, shards]) => {
@@ -90,11 +92,48 @@ export async function countCauses(conditions: Conditions, clock: Clock): Promise
       if (number < (state.resources.get(key)?.shards ?? 0)) add(`${key}/${number}`, shards);
     });
   }
-  return [...counts].sort(([a], [b]) => compareStrings(a, b)).map(([, count]) => count);
+  return mapInSlices([...counts.keys()].sort(compareStrings), clock, (key) => {
+    const { resource, cause, shards, example } = counts.get(key)!;
+    const { shard, row, found } = example;
+    return { ...found, cause, resource, shard, broker: row?.leader ?? null, shards };
+  });
+}
+
+type Waiting = Pick<CauseCount, 'shard' | 'forMs'>;
+
+interface Example extends Waiting {
+  readonly row: AssignmentRow | undefined;
+  readonly found: ShardCondition;
+}
+
+interface Tally extends Pick<CauseCount, 'resource' | 'cause'> {
+  shards: number;
+  example: Example;
+}
+
+/** Shards that were parked by hand come last as examples, since the operator already knows about them. */
+function byHand({ row }: Example): number {
+  return Number(row?.parked?.untilMs === null);
+}
+
+/** Visits each shard of the lists once. */
+function* eachOnce(
+  first: readonly string[],
+  others: Iterable<readonly string[]>,
+  visit: (shard: string) => void,
+): Steps<void> {
+  const seen = new Set<string>();
+  for (const lists of [[first], others])
+    for (const list of lists)
+      for (const shard of list) {
+        if (!seen.has(shard)) visit(shard);
+        seen.add(shard);
+        yield;
+      }
 }
 
 /** Sorts the shard that has waited longest first. */
-export function compareWaits(a: CauseCount, b: CauseCount): number {
+export function compareWaits(a: Waiting, b: Waiting): number {
   return (b.forMs ?? 0) - (a.forMs ?? 0) || compareShards(a.shard, b.shard);
 }
 

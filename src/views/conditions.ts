@@ -1,5 +1,5 @@
 // Gathers the facts that `diagnoseShard` needs, from the state and from what the Raft leader has observed.
-import { worksOn } from '../../placement/model/broker/workers.ts';
+import { namedResources } from '../../placement/model/broker/workers.ts';
 import {
   awaitedCopies,
   diagnoseShard,
@@ -59,7 +59,7 @@ export class Conditions {
   /** The owners that have more unserved shards than they have named. */
   readonly #partial = new Set<string>();
   readonly #owners = new Map<string, ShardOwner | null>();
-  readonly #lastWorkers = new Map<string, 'crashed' | 'stopped' | undefined>();
+  #fleets: ReadonlyMap<string, Fleet> | undefined;
 
   constructor(state: StateView, observed: Observations | null) {
     this.state = state;
@@ -81,13 +81,12 @@ export class Conditions {
   }
 
   /**
-   * Yields the shards whose condition may be worse than their rows show, according to the Raft leader's
-   * observations.
+   * Yields lists of the shards whose condition may be worse than their rows show, according to the Raft leader's
+   * observations. Later writes do not change a list.
    */
-  *observedShards(): Iterable<string> {
-    yield* this.#reported.keys();
-    yield* this.#loading;
-    for (const broker of [...this.#absent.keys(), ...this.#partial]) yield* this.state.shardsOn(broker);
+  *observedShards(): Iterable<readonly string[]> {
+    yield [...this.#reported.keys(), ...this.#loading];
+    for (const broker of [...this.#absent.keys(), ...this.#partial]) yield [...this.state.shardsOn(broker)];
   }
 
   of(shard: string, row: AssignmentRow | undefined = this.state.assignments.get(shard)): ShardCondition {
@@ -165,15 +164,23 @@ export class Conditions {
   }
 
   #lastWorkersOf(resource: string): 'crashed' | 'stopped' | undefined {
-    if (!this.#lastWorkers.has(resource))
-      this.#lastWorkers.set(resource, lastWorkersOf(this.state, resource));
-    return this.#lastWorkers.get(resource);
+    if (!hasWorkerLabel(this.state.resources.get(resource)?.constraints?.brokers)) return undefined;
+    const fleet = (this.#fleets ??= fleetsOf(this.state)).get(resource) ?? 'stopped';
+    return fleet === 'running' ? undefined : fleet;
   }
 }
 
-function lastWorkersOf(state: StateView, resource: string): 'crashed' | 'stopped' | undefined {
-  if (!hasWorkerLabel(state.resources.get(resource)?.constraints?.brokers)) return undefined;
-  const workers = [...state.brokers.values()].filter(({ labels }) => worksOn(labels, resource));
-  if (workers.some(isServing)) return undefined;
-  return workers.some((row) => hasCrashed(row) && state.copies.has(row.id)) ? 'crashed' : 'stopped';
+/** The workers of a service: one of them runs, or else one that still has shards has crashed. */
+type Fleet = 'running' | 'crashed';
+
+/** Leaves out the services whose workers have all stopped cleanly. */
+function fleetsOf({ brokers, copies }: StateView): Map<string, Fleet> {
+  const fleets = new Map<string, Fleet>();
+  for (const row of brokers.values())
+    for (const { resource } of namedResources(row.labels)) {
+      if (isServing(row)) fleets.set(resource, 'running');
+      else if (hasCrashed(row) && copies.has(row.id) && !fleets.has(resource))
+        fleets.set(resource, 'crashed');
+    }
+  return fleets;
 }

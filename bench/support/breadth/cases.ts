@@ -5,6 +5,7 @@ import { DEADLINE_MS, get, sdk, type Answer, type Lab, type Params } from './lab
 import { PAGES, READS, type Call, type Job } from './reads.ts';
 
 const FIRST_USES = 20;
+const KAFKA_FILES = '--topics $dir/topics.txt --brokers $dir/brokers.txt';
 
 export interface Case {
   /** The interface, then the feature. */
@@ -128,6 +129,10 @@ const others: Case[] = [
   httpCase('fixed', 'http /readyz', () => '/readyz'),
   cliCase('linear', 'backup create $dir/$new.backup'),
   cliCase('linear', 'backup verify $dir/first.backup'),
+  cliCase('linear', 'restore $dir/first.backup --data-dir $dir/$new --force'),
+  cliCase('linear', 'doctor $dir/restored'),
+  cliCase('linear', `kafka levels ${KAFKA_FILES}`),
+  cliCase('linear', `kafka plan ${KAFKA_FILES} --remove 0 --out $dir/$new`),
   cliCase('linear', 'plan -f $dir/cluster.json'),
   cliCase('linear', 'simulate --live --events $dir/drain.json'),
   cliCase('linear', 'apply -f $dir/resources.json --dry-run'),
@@ -204,6 +209,12 @@ export const STAGES: readonly Stage[] = [
       job: 'linear',
       run: (lab) => reportCopies(lab, 'failed', copiesOf(lab)),
     },
+    before: relabel,
+    cases: judging,
+  },
+  {
+    name: 'most brokers are lost',
+    event: { name: 'sdk brokers end', job: 'linear', run: (lab) => lab.loseBrokers() },
     before: relabel,
     cases: judging,
   },

@@ -8,6 +8,7 @@ import { Cluster, rpc, until, type Process } from '../../../tests/support/proces
 import { built } from '../built.ts';
 import { EmptyBrokers, type Named } from '../empty-brokers.ts';
 import { RpcSocket } from '../load.ts';
+import { kafkaFiles } from './kafka-files.ts';
 import { PROBED, readCommand } from './meter.ts';
 import type { ClusterFile } from './shapes.ts';
 
@@ -27,7 +28,7 @@ const POLICY = {
 };
 /** `cluster health` and `broker can-stop` give their verdict with this exit code. */
 const VERDICT = 10;
-const WITHOUT_TIMEOUT = /^(plan|simulate|backup verify) /;
+const WITHOUT_TIMEOUT = /^(plan|simulate|backup verify|restore|doctor|kafka) /;
 
 export const sdk = await built<typeof Client>('src/client/index.js');
 
@@ -145,6 +146,12 @@ export class Lab {
     );
   }
 
+  /** Ends two of three brokers without a goodbye. */
+  async loseBrokers(): Promise<void> {
+    this.brokers.stop(this.file.brokers.filter((_, n) => n % 3 > 0));
+    await sleep(STATUS_EVERY_MS);
+  }
+
   /** Waits until the planner has answered every event. */
   async planned(): Promise<void> {
     const isPlanned = async (): Promise<boolean> => {
@@ -164,12 +171,13 @@ export class Lab {
     await this.call('placement.resume');
     await this.planned();
     const inputs = {
-      'resources.json': { resources: file.resources },
-      'drain.json': [{ drain: this.broker.id }],
+      'resources.json': JSON.stringify({ resources: file.resources }),
+      'drain.json': JSON.stringify([{ drain: this.broker.id }]),
+      ...kafkaFiles(file),
     };
-    for (const [name, value] of Object.entries(inputs))
-      writeFileSync(join(cluster.directory, name), JSON.stringify(value));
+    for (const [name, text] of Object.entries(inputs)) writeFileSync(join(cluster.directory, name), text);
     await this.cli('backup create $dir/first.backup');
+    await this.cli('restore $dir/first.backup --data-dir $dir/restored --force');
   }
 }
 

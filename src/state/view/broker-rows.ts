@@ -7,3 +7,10 @@ export function rowsWithCopyOn(state: StateView, broker: string): AssignmentRow[
     .sort(compareShards)
     .flatMap((shard) => state.assignments.get(shard) ?? []);
 }
+
+/** Whether a broker has a copy of a shard that is not parked. It stops at the first. */
+export function hasUnparkedCopy(state: StateView, broker: string): boolean {
+  for (const shard of state.shardsOn(broker))
+    if (state.assignments.get(shard)?.parked === undefined) return true;
+  return false;
+}

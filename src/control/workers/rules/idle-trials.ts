@@ -1,7 +1,7 @@
 // Ends the trials that no worker can end. Normally a worker itself reports that its release has passed.
 import { isServing, releaseOf, splitShard } from '../../../../placement/model/index.ts';
 import { resourcesOf, suitsTrial, TIMES } from '../../../../placement/service/index.ts';
-import { rowsWithCopyOn, type BrokerRow, type StateView } from '../../../state/index.ts';
+import { hasUnparkedCopy, type BrokerRow, type StateView } from '../../../state/index.ts';
 import { hasShard, assessShard, ownedBy, type Facts } from '../facts.ts';
 import type { Incident, IncidentOf, Ruling, Verdict } from '../incidents.ts';
 
@@ -60,8 +60,7 @@ function reasonToEnd(facts: Facts, workers: readonly BrokerRow[]): keyof typeof 
   const served = new Set(workers.flatMap((worker) => servedBy(facts, worker)));
   if (toTry.length < resources.length && toTry.every((resource) => served.has(resource)))
     return 'servesTheRest';
-  const isBusy = ({ id, damping }: BrokerRow): boolean =>
-    damping !== undefined || rowsWithCopyOn(state, id).some(({ parked }) => parked === undefined);
+  const isBusy = ({ id, damping }: BrokerRow): boolean => damping !== undefined || hasUnparkedCopy(state, id);
   return hasFailed || workers.some(isBusy) ? null : 'stalled';
 }
 
