@@ -9,7 +9,7 @@ export { rowWithZeros, withZeros } from './report/leader-rows.ts';
 export { levelsOf, measureLevels } from './report/levels.ts';
 export { Pools } from './report/pools.ts';
 export { ShardTally } from './report/tally.ts';
-export { finish, type Steps } from './steps.ts';
+export { finish, mapInSteps, type Steps } from './steps.ts';
 export { PLACED, reasons, type Reasons } from './report/reasons.ts';
 export {
   SHARE_ROLES,

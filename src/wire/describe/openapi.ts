@@ -1,3 +1,4 @@
+import type { Steps } from '../../../placement/layout/index.ts';
 import type { MethodResult, HttpRoute, RpcMethod } from '../rpc/method.ts';
 import {
   API_INFO,
@@ -9,13 +10,14 @@ import {
 } from './schema-book.ts';
 
 /** Returns the OpenAPI 3.1 document of the methods that have a path under `/v1`. */
-export function openApi(methods: readonly RpcMethod[]): MethodResult {
+export function* openApi(methods: readonly RpcMethod[]): Steps<MethodResult> {
   const book = new SchemaBook();
   const paths: Record<string, Record<string, object>> = {};
   for (const method of methods) {
     const { http } = method;
     if (http !== null)
       (paths[`/v1${http.path}`] ??= {})[http.verb.toLowerCase()] = operation(method, http, book);
+    yield;
   }
   return {
     openapi: '3.1.0',

@@ -1,3 +1,4 @@
+import { stepsInSlices } from '../../../platform/slices.ts';
 import { openApi } from '../../describe/openapi.ts';
 import { openRpc } from '../../describe/openrpc.ts';
 import { defineRead, type MethodResult, type RpcMethod } from '../method.ts';
@@ -5,7 +6,7 @@ import { defineRead, type MethodResult, type RpcMethod } from '../method.ts';
 /** Returns the two methods that describe all others. Each builds its document at its first call. */
 export function describing(methods: readonly RpcMethod[]): RpcMethod[] {
   const serve = (name: string, format: string, build: typeof openApi): RpcMethod => {
-    let document: MethodResult | undefined;
+    let document: Promise<MethodResult> | undefined;
     return defineRead({
       role: 'view',
       name,
@@ -14,7 +15,7 @@ export function describing(methods: readonly RpcMethod[]): RpcMethod[] {
       answer: {},
       isDocument: true,
       http: { verb: 'GET', path: `/${format.toLowerCase()}.json` },
-      handler: () => (document ??= build(methods)),
+      handler: ({ clock }) => (document ??= stepsInSlices(build(methods), clock)),
     });
   };
   return [serve('rpc.discover', 'OpenRPC', openRpc), serve('openapi', 'OpenAPI', openApi)];
