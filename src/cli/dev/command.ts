@@ -16,7 +16,7 @@ export function defineDev(command: CliCommand, environment: CliEnvironment): voi
     .addOption(
       new Option(
         '--scene <name>',
-        'lopsided (default): uneven streams get balanced; hot: one broker gets hot, and cools down; outage: all nodes die for a while',
+        'lopsided (default): uneven streams get balanced; hot: one broker gets hot, and cools down; outage: all nodes die for a while. The last two repeat',
       )
         .choices(['lopsided', 'hot', 'outage'])
         .conflicts('cluster'),

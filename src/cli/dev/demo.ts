@@ -30,10 +30,11 @@ export function createDemo(dev: Dev): Demo {
 }
 
 async function kill({ group }: Dev, id: string): Promise<string> {
-  const child = group.brokers.find(({ name, running }) => name === id && running);
+  const child = group.brokers.find(({ name }) => name === id);
   if (child === undefined) throw new EvenkeelError('refused', `evenkeel dev runs no broker named ${id}`);
+  if (!child.running) return `${id} is killed already.`;
   await child.kill();
-  return `${id} is killed. Once its lease has ended, other copies take over its shards.`;
+  return `${id} is killed. Its shards fail over if they have another copy in sync.`;
 }
 
 async function start({ group, topology, client }: Dev, id: string): Promise<string> {
@@ -73,6 +74,9 @@ async function unbalance(dev: Dev): Promise<string> {
   for (const [i, resource] of changed.entries())
     await client.call('placement.pause', { resource, forMs: HOLD_MS + i * STEP_MS, reason: REASON });
   await client.call('placement.rebalance');
+  const { policy } = await client.call('placement.policy.get');
+  if (policy.paused) return 'The cluster is lopsided, and stays so until you resume placement.';
+  if (policy.approval !== 'none') return 'The cluster is lopsided, and stays so until you approve the plan.';
   return 'The cluster is lopsided. In a few seconds the planner balances it, one resource at a time.';
 }
 

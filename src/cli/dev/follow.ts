@@ -19,10 +19,13 @@ const LOCAL = { consistency: 'local' } as const;
 /**
  * Counts moves from now on.
  *
- * @param results - what a scene has shown before the first frame.
+ * @param results - returns what the scene has shown when it was last played.
  * @returns a function that takes a frame, or null while no node replies.
  */
-export async function follow(dev: Dev, results: readonly string[]): Promise<() => Promise<Frame | null>> {
+export async function follow(
+  dev: Dev,
+  results: () => readonly string[],
+): Promise<() => Promise<Frame | null>> {
   const {
     client,
     group,
@@ -75,7 +78,7 @@ export async function follow(dev: Dev, results: readonly string[]): Promise<() =
       finished: [...counter.finished],
       minimum,
       levels,
-      results,
+      results: results(),
       ...(load && { load: { before: (loadBefore ??= load), now: load } }),
     };
   };

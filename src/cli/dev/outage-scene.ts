@@ -1,6 +1,6 @@
 // Kills every node while clients append to the two streams of examples/outage.json, and tells which stream went on.
 import { durationText } from '../../views/index.ts';
-import { sleep, waitFor, type Dev } from './start.ts';
+import { sleep, waitFor, type Dev, type Scene } from './start.ts';
 import { startWriter } from './writer.ts';
 
 /**
@@ -21,10 +21,14 @@ interface Tally {
   longestGapMs: number;
 }
 
+export function outageScene(dev: Dev): Scene {
+  let tallies: Tally[] | undefined;
+  return async () => playOutage(dev, (tallies ??= await startWriters(dev)));
+}
+
 /** Resolves with a sentence on each stream, once the nodes are back and both streams are served. */
-export async function playOutage(dev: Dev): Promise<string[]> {
+async function playOutage(dev: Dev, tallies: readonly Tally[]): Promise<string[]> {
   const { group, display, environment } = dev;
-  const tallies = await startWriters(dev);
   const silentSince = (sinceMs: number) => async (): Promise<string[]> =>
     tallies.filter(({ lastAtMs }) => lastAtMs.some((atMs) => atMs < sinceMs)).map(({ name }) => name);
   await waitFor(dev, 'appending to', silentSince(environment.clock.now()));
@@ -70,7 +74,7 @@ async function startWriters(dev: Dev): Promise<Tally[]> {
         tally.longestGapMs = Math.max(tally.longestGapMs, nowMs - lastAtMs[number]!);
         lastAtMs[number] = nowMs;
       };
-      startWriter(dev, { shard: `${kind}:${name}/${number}`, rate: BYTES_PER_SECOND, onAcknowledged });
+      startWriter(dev, { shard: `${kind}:${name}/${number}`, rate: () => BYTES_PER_SECOND, onAcknowledged });
     }
     return tally;
   });

@@ -13,7 +13,8 @@ import { createDemo } from './demo.ts';
 import { EventLog } from './event-log.ts';
 import { follow } from './follow.ts';
 import type { Frame, Setting } from './screen/frame.ts';
-import { playOutage } from './outage-scene.ts';
+import { hotScene } from './hot-scene.ts';
+import { outageScene } from './outage-scene.ts';
 import { Group } from './group.ts';
 import {
   DEFAULT_PORT,
@@ -31,6 +32,8 @@ import { programName } from './suggestions.ts';
 const FRAME_MS = 250;
 /** How long a terminal shows the cluster before anything moves, ms. */
 const HOLD_MS = 3_000;
+/** How long a balanced cluster rests before its scene is played again, so that a viewer who comes late sees it too, ms. */
+const REST_MS = 20_000;
 /** The load window of the hot scene: short enough to watch, ms. */
 const HOT_WINDOW_MS = 6_000;
 /** The time limit of one call, long enough for an election. */
@@ -136,9 +139,9 @@ function resolveSetting(
   return {
     banner: [
       `evenkeel dev: ${counted(ports.length, 'node')}, ${counted(brokers.length, 'broker')}, logs in ${group.logDirectory}`,
-      `console ${group.consoleUrl}`,
       `endpoints ${group.endpoints.join(',')}`,
     ],
+    consoleUrl: group.consoleUrl,
     warnings: wantsUsualPorts && !isUsual ? [`USUAL PORTS TAKEN: this is ${first}`] : [],
     // The endpoints are always exported, since the other shell may be set up for a real cluster, and the
     // default endpoint is only one node.
@@ -162,8 +165,9 @@ async function show(
 ): Promise<Failure> {
   const { environment, topology, group, client, display } = dev;
   const mustResume = await startCluster(dev);
-  const results = scene === 'outage' ? await playOutage(dev) : [];
-  const take = await follow(dev, results);
+  const play = scene === 'outage' ? outageScene(dev) : topology.isHot ? hotScene(dev) : null;
+  let results = (await play?.()) ?? [];
+  const take = await follow(dev, () => results);
   if (mustResume) {
     const first = environment.terminal ? await take() : null;
     if (first !== null) {
@@ -178,6 +182,7 @@ async function show(
   await keepTopology(dataDirectory, { ...topology, isNew: false });
   group.demo = createDemo(dev);
   const beganAtMs = environment.clock.now();
+  let restsSinceMs = beganAtMs;
   while (group.nodes.some(({ running }) => running)) {
     const frame = await take();
     seen.frame = frame;
@@ -186,6 +191,11 @@ async function show(
     if (limitMs !== null && environment.clock.now() - beganAtMs >= limitMs) {
       // The reasons are collected now, since the cluster is about to be stopped.
       return [timedOut(notBalanced(seen), limitMs).message, ...(await fetchReasons(client))].join('\n  ');
+    }
+    if (frame?.state !== 'balanced') restsSinceMs = environment.clock.now();
+    else if (play !== null && environment.clock.now() - restsSinceMs >= REST_MS) {
+      results = await play();
+      restsSinceMs = environment.clock.now();
     }
     await sleep(dev, FRAME_MS);
   }

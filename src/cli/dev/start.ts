@@ -8,10 +8,7 @@ import type { Child } from './children.ts';
 import type { Display } from './screen/frame.ts';
 import type { Group } from './group.ts';
 import type { Topology } from './topology.ts';
-import { startWriter } from './writer.ts';
 
-/** Bytes a second for each shard of `orders` in examples/hot.json. b1 leads every third, and so two thirds of the load. */
-const HOT_RATES = [700, 200, 100, 600, 100, 200, 400, 100, 100, 300, 100, 100];
 const POLL_MS = 100;
 /** How long the start waits for each thing, ms. It then goes on, and the frames show what is missing. */
 const PATIENCE_MS = 30_000;
@@ -27,6 +24,9 @@ export interface Dev {
   /** Aborted when the run ends. */
   readonly signal: AbortSignal;
 }
+
+/** Plays a scene once, and resolves with what it has shown. */
+export type Scene = () => Promise<readonly string[]>;
 
 /** Waits, and throws if the run has ended meanwhile. */
 export async function sleep({ environment, signal }: Dev, ms: number): Promise<void> {
@@ -47,6 +47,7 @@ export async function startCluster(dev: Dev): Promise<boolean> {
   display.step('waiting for a quorum');
   const { items, leaderId } = await client.call('resource.list');
   display.step(`quorum up: ${leaderId} leads`);
+  display.step(`console ${group.consoleUrl}`);
   const file = topology.isNew ? await readClusterFile(dev.environment, topology.cluster) : null;
   if (file !== null && items.length === 0) {
     display.step(`importing ${basename(topology.cluster)}`);
@@ -54,7 +55,6 @@ export async function startCluster(dev: Dev): Promise<boolean> {
     await importCluster(client, { ...file, policy: { ...file.policy, paused: true } }, { overwrite: true });
   } else display.step('the data directory has a cluster already: nothing is imported');
   await startBrokers(dev);
-  if (topology.isHot) await heatUp(dev);
   return file !== null && !file.policy.paused;
 }
 
@@ -78,15 +78,6 @@ async function startBrokers(dev: Dev): Promise<void> {
     return [
       ...new Set(items.filter(({ state }) => state === 'assigning').map(({ leader }) => leader)),
     ].sort();
-  });
-}
-
-async function heatUp(dev: Dev): Promise<void> {
-  for (const [number, rate] of HOT_RATES.entries())
-    startWriter(dev, { shard: `stream:orders/${number}`, rate });
-  await waitFor(dev, 'writing skewed traffic, and measuring', async () => {
-    const { load } = await dev.client.call('placement.levels', { by: 'load' });
-    return load?.busiest ? [] : ['the load of orders'];
   });
 }
 

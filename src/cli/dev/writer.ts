@@ -16,8 +16,8 @@ interface Run {
 /** The traffic to one shard. */
 interface Traffic {
   readonly shard: string;
-  /** The bytes to append in a second. */
-  readonly rate: number;
+  /** Returns the bytes to append in a second. */
+  readonly rate: () => number;
   readonly onAcknowledged?: () => void;
 }
 
@@ -61,8 +61,8 @@ async function writeUntilRefused(
     if ((JSON.parse(String(frame)) as { type: string }).type === 'error') link.isUsable = false;
     else onAcknowledged?.();
   };
-  const records = ['.'.repeat((rate * APPEND_EVERY_MS) / 1_000)];
   for (let id = 1; link.isUsable && !signal.aborted; id++) {
+    const records = ['.'.repeat((rate() * APPEND_EVERY_MS) / 1_000)];
     connection.send(JSON.stringify({ id, type: 'append', shard, records }));
     await sleep(clock, APPEND_EVERY_MS);
   }

@@ -23,7 +23,7 @@ export interface Frame {
   readonly minimum: number | null;
   /** The counts and spreads, as `evenkeel placement levels` shows them. */
   readonly levels: Levels;
-  /** What a scene has shown before the first frame. */
+  /** What the scene has shown when it was last played. */
   readonly results?: readonly string[];
   /** Only in the hot scene: the load at the start, and now. */
   readonly load?: { readonly before: LoadFigures; readonly now: LoadFigures };
@@ -32,6 +32,8 @@ export interface Frame {
 /** What stays the same while `dev` runs. */
 export interface Setting {
   readonly banner: readonly string[];
+  /** It is shown beside frames only, since nothing answers there before the nodes are up. */
+  readonly consoleUrl?: string | undefined;
   /** Facts that the user must not miss. */
   readonly warnings: readonly string[];
   /** The lines that another shell needs before it can reach this cluster. */
@@ -42,7 +44,7 @@ export interface Setting {
 
 /** Where `dev` shows what it does. */
 export interface Display {
-  /** Says what the start is doing now. */
+  /** Says what the start or a scene is doing now. */
   step(text: string): void;
   show(frame: Frame): void;
   /** Ends the display, and leaves the last frame visible. */

@@ -74,6 +74,7 @@ export function picture(frame: Frame, setting: Setting, size: Size, mayTry = tru
     ...(frame.troubles.length === 0 ? [] : [line('warning', frame.troubles.join(', '), 'warning')]),
     ...(frame.results ?? []).map((text) => line('warning', text)),
     ...setting.banner.map((text) => line('banner', text)),
+    ...(setting.consoleUrl === undefined ? [] : [line('banner', `console ${setting.consoleUrl}`)]),
     line('raft', `raft leader ${frame.leaderId ?? 'none'}, term ${frame.term}`),
     ...(bars.length === 0
       ? []

@@ -25,7 +25,8 @@ const ROWS_AFTER_END = 4;
 export class Screen implements Display {
   readonly #environment: CliEnvironment;
   readonly #setting: Setting;
-  readonly #steps: string[] = [];
+  /** The steps since the last frame. They take the place of that frame, which they may have made untrue. */
+  #steps: string[] = [];
   #frame: Frame | null = null;
   #movesShown = 0;
   #drawn = '';
@@ -46,6 +47,7 @@ export class Screen implements Display {
 
   show(frame: Frame): void {
     this.#frame = frame;
+    this.#steps = [];
     this.#draw();
   }
 
@@ -56,7 +58,7 @@ export class Screen implements Display {
     out(LEAVE);
     if (this.#frame === null) return;
     const { columns, rows } = size();
-    const setting = { ...this.#setting, banner: [], warnings: [] };
+    const setting = { ...this.#setting, banner: [], consoleUrl: undefined, warnings: [] };
     out(`${this.#text(picture(this.#frame, setting, { columns, rows: rows - ROWS_AFTER_END }, false))}\n`);
   }
 
@@ -71,7 +73,7 @@ export class Screen implements Display {
     if (this.#timer === null) return;
     const size = this.#environment.size();
     const lines =
-      this.#frame === null
+      this.#frame === null || this.#steps.length > 0
         ? startPicture(this.#steps, this.#setting, size)
         : picture(rewound(this.#frame, this.#movesShown), this.#setting, size);
     // An unchanged screen is not drawn again, since that would clear the user's text selection.
