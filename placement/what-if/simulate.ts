@@ -132,9 +132,7 @@ export function simulate(
     const byHand = event === null ? [] : happen(cluster, event, i);
     log.update();
     const untilMs = cluster.nowMs + (events[i + 1]?.afterMs ?? Infinity);
-    // An event that met a cluster without shards would seem to harm nobody.
-    const placesFirst = i === 0 && file.assignments.length === 0;
-    const untilPass = placesFirst ? Infinity : (events[i + 1]?.afterPasses ?? Infinity);
+    const untilPass = Math.max(events[i + 1]?.afterPasses ?? Infinity, i === 0 ? passesToPlace(file) : 0);
     const { end, passes, steps, ...run } = runPhase(cluster, planner, log, { maxPasses, untilMs, untilPass });
     const { waiting, unplaceable, unspread, conflicts, levels } = plan(cluster.snapshot(), cluster.reports());
     const head = {
@@ -185,6 +183,21 @@ export function planFile(
     omitZeros ? measureLevels(rows) : withZeros(measureLevels(rows)),
   );
   return Object.assign(made, { later: due.list() });
+}
+
+/**
+ * Returns the passes that precede the first event at least, since an event cannot harm a shard that has no place. A new
+ * cluster may wait before it places anything. A running one places new resources in its next pass.
+ */
+function passesToPlace({ resources, assignments }: ClusterFile): number {
+  if (assignments.length === 0) return Infinity;
+  return assignments.length < resources.reduce((sum, { shards }) => sum + shards, 0) ? 1 : 0;
+}
+
+/** Returns a file without assignments as the cluster that it would become. Any other file is returned as it is. */
+export function placedFirst(file: ClusterFile): ClusterFile {
+  if (file.assignments.length > 0) return file;
+  return simulate(file, { events: [], omitZeros: true }).phases[0]!.cluster;
 }
 
 function happen(cluster: WhatIfCluster, event: WhatIfEvent, number: number): WhatIfStep[] {

@@ -96,6 +96,12 @@ it('a file without assignments is judged like the same cluster running', () => {
   expect([harmOf(file), file.sides, file.moves]).toEqual([harmOf(running), running.sides, running.moves]);
 });
 
+it('a resource without assignments is placed before a change, too', () => {
+  const assignments = RUNNING_RACKS.assignments.filter(({ shard }) => !shard.startsWith('stream:orders/'));
+  const { outages } = tried({ ...RUNNING_RACKS, assignments }, 'lose-zone:a');
+  expect(outages.flatMap(({ shards }) => shards).join()).toContain('stream:orders/');
+});
+
 it('a change applies to the cluster as the earlier ones have left it', () => {
   const eventsOf = (...sources: string[]) =>
     readChanges(sources, RACKS.brokers).flatMap(({ events }) => events);

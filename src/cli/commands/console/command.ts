@@ -27,6 +27,10 @@ export function defineConsole(command: CliCommand, environment: CliEnvironment):
       const server = await serveFile(environment, { cluster, source, port: options.port ?? 0 });
       const interrupted = new Promise((resolve) => environment.onInterrupt(resolve));
       environment.out(`http://${server.address}/\n`);
+      if (cluster.assignments.length === 0)
+        environment.note(
+          `${source} has no assignments, so its shards are shown where the planner would place them\n`,
+        );
       environment.note(`open this address in a browser to see ${source}; Ctrl-C stops the console\n`);
       await interrupted;
       await server.stop();

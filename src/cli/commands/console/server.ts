@@ -1,4 +1,5 @@
 import type { ClusterFile } from '../../../../placement/model/index.ts';
+import { placedFirst } from '../../../../placement/what-if/index.ts';
 import { Guard, OPEN_ACCESS, type Principal } from '../../../access/index.ts';
 import { Control, DEFAULT_BROKER_TIMINGS } from '../../../control/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
@@ -29,7 +30,7 @@ export async function serveFile(
   { net, clock, note }: CliEnvironment,
   { cluster, source, port }: { cluster: ClusterFile; source: string; port: number },
 ): Promise<FileServer> {
-  const node = new FileNode(source, stateOfFile(cluster));
+  const node = new FileNode(source, stateOfFile(placedFirst(cluster)));
   const listener = await ClientListener.open(net, `127.0.0.1:${port}`);
   const control = new Control({
     node,
