@@ -178,6 +178,10 @@ export const FEATURES = {
     since: 9,
     changes: '`copyAddresses` of an assignment, and the entry that writes them',
   },
+  drainEnds: {
+    since: 9,
+    changes: 'the event `drain_finished`, and no event `policy_changed` for storing the default of a key',
+  },
   failedCopies: {
     since: 9,
     changes: '`failedCopies` of an assignment, and the entry that marks and clears them',

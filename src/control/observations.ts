@@ -45,11 +45,13 @@ export function observe(
   const { unserved } = leaderTerm.outages;
   const waits = listWaits(shard === undefined ? unserved.list() : [unserved.get(shard) ?? []].flat(), nowMs);
   const copies = leaderTerm.reports.copies.listBusy(shard).slice(0, MAX_REPORTED);
+  const notReached = leaderTerm.reports.links.notReached();
   return {
     nowMs,
     absent: owners.flatMap((owner) => describeAbsence(leaderTerm, owner)),
     reports,
     waits,
+    ...(notReached.size > 0 && { notReached: Array.from(notReached, ([id, by]) => [id, [...by]] as const) }),
     ...(copies.length > 0 && { copies }),
     ...(shard === undefined && {
       traffic: leaderTerm.workers.traffic.list(nowMs),
@@ -86,7 +88,8 @@ function listWaits(unserved: Iterable<Unserved>, nowMs: number): [string, number
 
 function describeAbsence(leaderTerm: LeaderTerm, row: BrokerRow): Observations['absent'] {
   const { liveness } = leaderTerm.leases;
-  if (row.imported || liveness.sessionLives(row)) return [];
+  // A broker that this Raft leader has never heard may have died with the last one.
+  if (row.imported || liveness.isConnected(row)) return [];
   const forMs = Math.round(liveness.silentForMs(row.id, row.incarnation));
   const { heartbeatMs, leaseMs } = leaderTerm.lease();
   if (forMs < MISSED_BEAT * heartbeatMs) return [];

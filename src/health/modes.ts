@@ -77,6 +77,8 @@ function joined(name: Finding['name'], lines: readonly Line[]): Finding[] {
     {
       name,
       ok: lines.every(({ ok }) => ok),
+      // A mode ends, while an override is meant to stay.
+      isNote: name === 'modes',
       detail: firstLines(details, MAX_LINES).join('; '),
       facts: lines.flatMap((line) => line.fact ?? []),
     },

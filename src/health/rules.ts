@@ -42,7 +42,9 @@ export function zoneChecks(breaches: readonly ZoneBreach[] | null, figures: Zone
   const note = tradeNote(figures);
   if (breaches === null && note === '') return [];
   if (breaches === null || breaches.length === 0)
-    return [{ name: 'zones', ok: true, detail: `every shard keeps its zone policy${note}`, facts: [] }];
+    return [
+      { name: 'zones', ok: true, isNote: note !== '', detail: `every shard keeps its zone policy${note}` },
+    ];
   const detail = breaches.map(breachText).sort().join('; ');
   const facts = breaches.map((breach) => fact('zone_policy_broken', { ...breach, ...breach.first }));
   return [{ name: 'zones', ok: false, detail, facts }];

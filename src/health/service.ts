@@ -51,6 +51,7 @@ const ADVICE: Partial<Record<ShardCause, (count: CauseCount, state: Advised) => 
   owner_silent: startOrWait,
   owner_lacks_records: () => 'start a broker with a copy in sync',
   owner_cut_off: ({ broker }) => `start ${broker}, or check its way to the nodes`,
+  owner_not_reached: () => 'see the check links',
   not_confirmed: (count) =>
     count.error === undefined
       ? readTheLog(count)

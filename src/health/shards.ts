@@ -87,16 +87,9 @@ export async function shardChecks(
   const cutOff = new Set(broken.map(({ to }) => to));
   const losing = withoutCutOff(known?.losing, broken);
   const [leaders, ...ofService] = serviceChecks(conditions, counts, fullBrokers(known?.vitals), cutOff);
-  const links = await linkChecks(state, clock, broken);
-  const isInDoubt = leaders!.ok && links[0]?.shards !== undefined;
   return [
-    isInDoubt
-      ? {
-          ...leaders!,
-          detail: `${leaders!.detail}, but some of those cannot be reached: see the check links`,
-        }
-      : leaders!,
-    ...links,
+    leaders!,
+    ...linkChecks(state, broken),
     copiesCheck(
       {
         lacking,
@@ -316,7 +309,7 @@ function pausedCheck(state: StateView, unbalancedResources: number): Finding {
   if (unbalancedResources > 0)
     waiting.push(`balance ${unbalancedResources === 1 ? '1 resource' : `${unbalancedResources} resources`}`);
   if (waiting.length === 0)
-    return { name, ok: true, detail: 'placement is paused, and no work waits for it' };
+    return { name, ok: true, isNote: true, detail: 'placement is paused, and no work waits for it' };
   const detail = `placement is paused; run evenkeel placement resume to ${waiting.join('; ')}`;
   return { name, ok: false, detail, facts: [fact('placement_paused', {})] };
 }

@@ -98,6 +98,8 @@ export interface Finding {
   readonly name: CheckName;
   readonly ok: boolean;
   readonly unknown?: true;
+  /** Marks a passing check without facts as a note. One with facts always is. */
+  readonly isNote?: boolean;
   readonly detail: string;
   /** What the check has found, as data. A check that fails has at least one fact, unless it is unknown. */
   readonly facts?: readonly Fact[];
@@ -115,6 +117,10 @@ export const checkSchema = z.object({
   name: z.string().describe('a stable name of the check'),
   ok: z.boolean().describe('whether it passed'),
   unknown: z.literal(true).optional().describe('present if this node cannot tell; `ok` is false then'),
+  note: z
+    .literal(true)
+    .optional()
+    .describe('present if it passes, but has found something that an operator should read'),
   detail: z.string().describe('for people: the finding, and what to do'),
   summary: z.string().optional().describe('the same without the path of the guide, if the check fails'),
   findings: z.array(factSchema).optional().describe(`what it has found, as data: at most ${MAX_FACTS}`),
@@ -123,7 +129,7 @@ export const checkSchema = z.object({
     .int()
     .min(0)
     .optional()
-    .describe('how many shards are affected, if `leaders`, `appends`, `copies` or `links` fails'),
+    .describe('how many shards are affected, if `leaders`, `appends` or `copies` fails'),
   severity: z
     .enum(SEVERITIES)
     .describe(
@@ -138,13 +144,14 @@ export type HealthCheck = z.output<typeof checkSchema>;
 
 /** Adds the table's row to a finding. The detail of a failed check ends with its guide. */
 export function asCheck(finding: Finding): HealthCheck {
-  const { name, ok, unknown, detail, shards, facts = [] } = finding;
+  const { name, ok, unknown, isNote = false, detail, shards, facts = [] } = finding;
   const row = CHECKS[name];
   const guide = finding.guide ?? (unknown ? 'troubleshooting' : row.guide);
   return {
     name,
     ok,
     ...(unknown && { unknown }),
+    ...(ok && (isNote || facts.length > 0) && { note: true }),
     detail: ok ? detail : `${detail} (docs/guides/${guide}.md)`,
     ...(!ok && { summary: detail }),
     ...(facts.length > 0 && { findings: facts.slice(0, MAX_FACTS) }),

@@ -1,4 +1,5 @@
 import type { Cause } from '../../placement/model/index.ts';
+import { eventText } from './history-names.ts';
 
 /** Returns `broker joined: b4, b5; policy changed`. */
 export function causesText(because: readonly Cause[]): string {
@@ -6,7 +7,7 @@ export function causesText(because: readonly Cause[]): string {
     const subjects = because.flatMap(({ event, broker, resource, shard }) =>
       event === kind ? (broker ?? resource ?? shard ?? []) : [],
     );
-    return kind.replaceAll('_', ' ') + (subjects.length === 0 ? '' : `: ${subjects.join(', ')}`);
+    return eventText(kind) + (subjects.length === 0 ? '' : `: ${subjects.join(', ')}`);
   });
   return kinds.join('; ');
 }

@@ -53,6 +53,7 @@ export class Conditions {
   readonly observed: Observations | null;
   readonly #absent: ReadonlyMap<string, Observations['absent'][number]>;
   readonly #waits: ReadonlyMap<string, number>;
+  readonly #notReached: ReadonlyMap<string, readonly string[]>;
   readonly #reported = new Map<string, Reported>();
   /** The shards whose leader's copy loads. */
   readonly #loading = new Set<string>();
@@ -66,6 +67,7 @@ export class Conditions {
     this.observed = observed;
     this.#absent = new Map(observed?.absent.map((each) => [each.broker, each]));
     this.#waits = new Map(observed?.waits);
+    this.#notReached = new Map(observed?.notReached);
     for (const { shard, broker, state: copy } of observed?.copies ?? [])
       if (copy === 'loading' && state.assignments.get(shard)?.leader === broker) this.#loading.add(shard);
     for (const { broker, unserved, isPartial } of observed?.reports ?? []) {
@@ -86,7 +88,8 @@ export class Conditions {
    */
   *observedShards(): Iterable<readonly string[]> {
     yield [...this.#reported.keys(), ...this.#loading];
-    for (const broker of [...this.#absent.keys(), ...this.#partial]) yield [...this.state.shardsOn(broker)];
+    for (const broker of [...this.#absent.keys(), ...this.#partial, ...this.#notReached.keys()])
+      yield [...this.state.shardsOn(broker)];
   }
 
   of(shard: string, row: AssignmentRow | undefined = this.state.assignments.get(shard)): ShardCondition {
@@ -117,6 +120,7 @@ export class Conditions {
       lastWorkers: isRun ? undefined : this.#lastWorkersOf(resource),
       reported: reported?.cause ?? (this.#partial.has(leader) ? 'unreported' : undefined),
       isLoading: this.#loading.has(shard),
+      isNotReached: durable === true && row !== undefined && this.#isNotReached(row),
       isOverdue: waitedMs !== undefined && waitedMs >= limitMs(),
       isStale: this.observed === null,
     });
@@ -140,6 +144,13 @@ export class Conditions {
     const ownMs = cause === reported?.cause ? reported.forMs : waitedMs;
     const forMs = this.observed && (this.#absentForMs(leader, this.observed.nowMs) ?? ownMs ?? null);
     return { condition: conditionFor(cause), cause, forMs, ...(error !== undefined && { error }) };
+  }
+
+  #isNotReached({ leader, replicas }: AssignmentRow): boolean {
+    const by = this.#notReached.get(leader);
+    if (by === undefined) return false;
+    const hasLostAll = replicas.length > 1 && replicas.every((id) => id === leader || by.includes(id));
+    return hasLostAll || this.state.brokers.get(leader)?.unreachable === true;
   }
 
   #comparisonText(row: AssignmentRow): string | undefined {

@@ -1,5 +1,6 @@
 import type { HistoryEvent, HistoryRow, Phrase } from '../state/index.ts';
 import { durationText } from './duration.ts';
+import { eventText } from './history-names.ts';
 import { downsText } from './broker-modes.ts';
 
 type Wording = (...values: string[]) => string;
@@ -39,14 +40,22 @@ const WORDS: Readonly<Partial<Record<string, Wording>>> = {
   member: (id, term) => `node ${id}, in term ${term}`,
 } satisfies Record<Phrase[0], Wording>;
 
+/** The details of events that store none, and whose names alone would mislead. */
+const PLAIN_DETAILS: Readonly<Partial<Record<HistoryRow['event'], string>>> = {
+  broker_drained: 'its drain begins',
+  broker_undrained: 'it no longer drains',
+  drain_finished: 'it has no copies left',
+};
+
 type Texts = 'detail' | 'because';
 
 /** Returns a stored event with sentences in place of its phrases. */
-export function worded<Row extends Pick<HistoryRow, Texts>>(
+export function worded<Row extends Pick<HistoryRow, Texts | 'event'>>(
   row: Row,
 ): Omit<Row, Texts> & Pick<HistoryEvent, Texts> {
   const because = row.detail[0] === 'layoutSize' ? row.because.map(causeWords) : row.because;
-  return { ...row, detail: phraseText(row.detail), because: phraseText(because) || null };
+  const detail = PLAIN_DETAILS[row.event] ?? phraseText(row.detail);
+  return { ...row, detail, because: phraseText(because) || null };
 }
 
 /**
@@ -54,7 +63,7 @@ export function worded<Row extends Pick<HistoryRow, Texts>>(
  */
 function causeWords(cause: string): string {
   const [code = '', ...subject] = cause.split(' ');
-  return [code.replaceAll('_', ' '), ...subject].join(' ');
+  return [eventText(code), ...subject].join(' ');
 }
 
 function phraseText(phrase: readonly string[]): string {

@@ -50,6 +50,10 @@ export const SHARD_CAUSES = {
     condition: 'unknown',
     says: 'its owner is not heard: it has died, or serves on without a lease',
   },
+  owner_not_reached: {
+    condition: 'unknown',
+    says: 'other brokers cannot reach its owner, so clients probably cannot either',
+  },
   unreported: { condition: 'unknown', says: 'its owner has more unserved shards than it can report' },
   no_quorum: { condition: 'unknown', says: 'this node gets no answer from a Raft leader' },
 } as const satisfies Record<string, { readonly condition: Condition; readonly says: string }>;
@@ -92,6 +96,8 @@ export interface ShardFacts {
   readonly reported?: ReportedCause | 'unreported' | undefined;
   /** Whether the owner says that its copy is loading. */
   readonly isLoading?: boolean;
+  /** Whether the owner is unreachable, or is reached by none of the followers. */
+  readonly isNotReached?: boolean;
   /** Whether the shard has been starting or handing over for longer than that should take. */
   readonly isOverdue?: boolean;
   /** Whether the other facts may be out of date. */
@@ -111,7 +117,7 @@ export function diagnoseShard(facts: ShardFacts): ShardCause | null {
   if (facts.lastWorkers === 'stopped') return 'scaled_to_zero';
   if (facts.ofRow === 'parked') return 'parked';
   const cause = ownerCause(facts) ?? loadCause(facts) ?? facts.ofRow ?? facts.reported ?? null;
-  if (cause === null) return null;
+  if (cause === null) return facts.isNotReached === true ? 'owner_not_reached' : null;
   if (facts.lastWorkers === 'crashed' && cause !== 'owner_cut_off') return 'no_worker';
   return (facts.isOverdue === true ? WHEN_OVERDUE[cause] : undefined) ?? cause;
 }

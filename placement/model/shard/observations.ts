@@ -28,6 +28,8 @@ export interface Observations {
   }[];
   /** The shards whose rows say that they are not served, the oldest first. */
   readonly waits: readonly (readonly [string, number])[];
+  /** Each broker that its partners fail to reach, with those partners. It is absent if there is none. */
+  readonly notReached?: readonly (readonly [broker: string, by: readonly string[]])[];
   /** The copies that load or copy, by the word of their brokers. It is absent if there are none. */
   readonly copies?: readonly ObservedCopy[];
   /**

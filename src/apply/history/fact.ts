@@ -1,4 +1,4 @@
-import type { Cause } from '../../../placement/model/index.ts';
+import type { Cause, Versioned } from '../../../placement/model/index.ts';
 import type { WhatIfChange } from '../../../placement/what-if/index.ts';
 import type { Command, CommandOf } from '../../command/index.ts';
 import type { Change, HistoryRow, Phrase, StateView } from '../../state/index.ts';
@@ -15,7 +15,7 @@ export interface AppliedCommand<T extends Command['type']> {
 /** The changes that were written at one cluster time, in a live or a simulated cluster. */
 export interface Written {
   readonly changes: readonly (Change | WhatIfChange)[];
-  readonly state: Pick<StateView, 'timeMs'>;
+  readonly state: Pick<StateView, 'timeMs'> & Versioned;
 }
 
 /** An event before it gets its id, times and principal. Facts that differ only in the shard become one event. */

@@ -3,6 +3,7 @@ import type { Command, CommandEnvelope } from '../../command/index.ts';
 import type { ClusterState, HistoryRow, Phrase } from '../../state/index.ts';
 import { cut, done, type Outcome, type Sliced } from '../outcome.ts';
 import { FINDS_PER_WRITE } from '../row.ts';
+import { finishedDrains } from './drains.ts';
 import type { AppliedCommand, Fact, Recorder } from './fact.ts';
 import { RECORDERS } from './recorders.ts';
 import { stopChanges } from './stops.ts';
@@ -82,6 +83,7 @@ function* factsOf<T extends Command['type']>(
   yield* recorder(applied);
   // A rename only changes the resource's name in its pauses and cancellations, which is not worth an event.
   if (applied.command.type !== 'renameResource') yield* stopChanges(applied);
+  yield* finishedDrains(applied);
 }
 
 function* grouped(facts: Iterable<Fact>): Sliced<Group[]> {

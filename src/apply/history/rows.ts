@@ -1,8 +1,11 @@
 import {
+  hasFeature,
   policyFields,
+  policyInForce,
   policyOfLog,
   resourceFields,
   resourceKey,
+  type Policy,
   type Resource,
 } from '../../../placement/model/index.ts';
 import { brokerFacts } from './brokers.ts';
@@ -29,10 +32,16 @@ export function* rowChanges({ changes, state }: Written): Iterable<Fact> {
     } else if (change.kind === 'resourceRemoved') {
       yield { event: 'resource_deleted', resource: change.resource };
     } else if (change.kind === 'policy') {
-      const fields = ofPolicy(change.previous && policyOfLog(change.previous), policyOfLog(change.policy));
+      const shown = hasFeature(state, 'drainEnds') ? withDampingDefault : policyOfLog;
+      const fields = ofPolicy(change.previous && shown(change.previous), shown(change.policy));
       if (fields.length > 0) yield { event: 'policy_changed', detail: ['fields', ...fields] };
     }
   }
+}
+
+/** The Raft leader stores the default of `dampAfterDowns` by itself, which changes nothing for an operator. */
+function withDampingDefault(policy: Policy): Policy {
+  return policyOfLog({ ...policy, dampAfterDowns: policyInForce(policy).dampAfterDowns });
 }
 
 /** Returns the facts of a rename: one for each name, so that a search for either name finds it. */

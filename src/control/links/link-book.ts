@@ -136,13 +136,18 @@ export class LinkBook {
     return { ...(checkLinks.length > 0 && { checkLinks }), ...(cutOff.length > 0 && { cutOff }) };
   }
 
+  /** Returns each broker that its partners fail to reach, with those partners. */
+  notReached(): Map<string, Set<string>> {
+    const found = new Map<string, Set<string>>();
+    for (const { from, to } of this.#listNeeded(this.broken))
+      found.set(to, (found.get(to) ?? new Set<string>()).add(from));
+    return found;
+  }
+
   forPlanner(): Pick<Reports, 'links'> {
-    const broken = this.#listNeeded(this.broken);
+    const cutOff = this.notReached();
     const unchecked = new Set(this.#listUnchecked());
-    if (broken.length + unchecked.size === 0) return {};
-    const cutOff = new Map<string, Set<string>>();
-    for (const { from, to } of broken) cutOff.set(to, (cutOff.get(to) ?? new Set<string>()).add(from));
-    return { links: { unchecked, cutOff } };
+    return cutOff.size + unchecked.size === 0 ? {} : { links: { unchecked, cutOff } };
   }
 
   get #hearingMs(): number {

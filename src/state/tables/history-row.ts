@@ -17,6 +17,7 @@ export const MAJOR_EVENTS = [
   'broker_changed',
   'broker_drained',
   'broker_undrained',
+  'drain_finished',
   'broker_down',
   'broker_left',
   'broker_stopping',
@@ -83,6 +84,7 @@ export const ADDED_EVENTS = {
   epochs_raised: versionOf('epochControl'),
   owner_died: versionOf('quickFailovers'),
   lease_lost: versionOf('quickFailovers'),
+  drain_finished: versionOf('drainEnds'),
 } as const;
 
 /**

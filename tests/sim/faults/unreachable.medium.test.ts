@@ -40,6 +40,19 @@ async function expectServed(site: CutSite, withinMs: number): Promise<void> {
   await site.verify();
 }
 
+/** The check `links` names the cause, and the conditions of the shards say what clients see. */
+async function expectOutOfReach(site: CutSite, fields = {}): Promise<void> {
+  const checks = await failing(site);
+  expect(checks).toContainEqual(expect.objectContaining({ name: 'links' }));
+  expect(checks).toContainEqual(
+    expect.objectContaining({
+      name: expect.stringMatching(/^(leaders|appends)$/),
+      severity: 'outage',
+      ...fields,
+    }),
+  );
+}
+
 describe('a broker with a wrong address', () => {
   it.each([1, 3])(
     'beside a replicated stream gets no leadership of a stream with %i copies until it is corrected',
@@ -221,9 +234,7 @@ describe('a cluster in which no broker reaches any other', () => {
 
       await site.admin.call('resource.create', { name: 'copied', shards: 3, replicationFactor: 3 });
       await site.world.pause(15_000);
-      expect(await failing(site)).toContainEqual(
-        expect.objectContaining({ name: 'links', severity: 'outage' }),
-      );
+      await expectOutOfReach(site);
     }));
 });
 
@@ -324,9 +335,7 @@ describe('a leader whose port is closed', () => {
         await closeWhileIdle(site, 'b1');
         await site.world.pause(40_000);
         expect(ledBy(site, 'b1')).toEqual(led);
-        expect(await failing(site)).toContainEqual(
-          expect.objectContaining({ name: 'links', severity: 'outage' }),
-        );
+        await expectOutOfReach(site);
         await site.admin.call('broker.maintenance', { id: 'b1' });
         await expectServed(site, 5_000);
       }),
@@ -376,9 +385,7 @@ describe('a leader whose port is closed', () => {
       await site.join('b4');
       await site.expectAppends(40_000, 3_000);
       expect(ledBy(site, 'b1')).toEqual(led);
-      expect(await failing(site)).toContainEqual(
-        expect.objectContaining({ name: 'links', severity: 'outage', shards: 2 }),
-      );
+      await expectOutOfReach(site, { shards: 2 });
       expect((await site.admin.call('shard.explain', { shard: led[0]! })).waiting).toContainEqual({
         reason: 'unreachable',
         detail: expect.stringMatching(wayOut),

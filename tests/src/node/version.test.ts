@@ -90,6 +90,7 @@ it('the version comes back from a snapshot, and health shows a hold', async () =
     command: 'evenkeel cluster version',
     name: 'versions',
     ok: true,
+    note: true,
     detail: expect.stringContaining(`on hold at version ${FLOOR}`),
     findings: [{ code: 'upgrade_unfinished', fields: { version: FLOOR } }],
   });

@@ -37,6 +37,20 @@ it('the unwanted shards of a service do not hide the blocked shards of another r
   ]);
 });
 
+it('a new Raft leader does not call the shards of an owner served that it has never heard', async () => {
+  const world = await ServiceWorld.start();
+  const [, lost] = await world.workers(['w1', 'w2']);
+  await world.advance(5_000);
+  const old = world.leader(world.nodes)!;
+  const others = world.nodes.filter((life) => life !== old);
+  world.kill(old);
+  lost.process.kill();
+  await world.until('a new leader', () => world.leader(others) !== undefined);
+  await world.advance(2_000);
+  const { conditions = {} } = await world.call('shard.list', { resource: 'jobs' });
+  expect(Object.values(conditions)).toMatchObject(Array(4).fill({ condition: 'unknown' }));
+});
+
 describe('every surface says the same', () => {
   it.each(SCENES)('when $name', async (scene) => {
     const { cause, condition, shards, answers } = scene;

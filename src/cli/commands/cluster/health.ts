@@ -53,7 +53,8 @@ function viewOf(health: Health): View {
   return { data: health, text: () => [...lines, verdict].join('\n') };
 }
 
-function markOf({ ok, unknown }: Health['checks'][number]): string {
+function markOf({ ok, unknown, note }: Health['checks'][number]): string {
   if (unknown === true) return paint('warning', '[?]');
+  if (note === true) return paint('warning', '[!]');
   return ok ? paint('good', '[+]') : paint('bad', '[-]');
 }

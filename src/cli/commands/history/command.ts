@@ -30,6 +30,7 @@ export function defineHistory(command: CliCommand, environment: CliEnvironment):
       .option('--resource <resource>', 'only of this resource, such as orders or cache:kv')
       .option('--event <name>', 'only this event, such as broker_down')
       .option('--by <principal>', 'only what this principal asked for, such as token:alice')
+      .option('--search <text>', 'only events that mention this text')
       .option(
         '--since <when>',
         'only events within this time, such as 1h, or since this date, such as 2026-03-01T14:30Z',
@@ -47,8 +48,11 @@ export function defineHistory(command: CliCommand, environment: CliEnvironment):
           .conflicts('before'),
       ),
     environment,
-    async (session, { shard, broker, resource, event, by, since, before, limit, follow }: Options) => {
-      const filter = { shard, broker, resource, event: event?.toLowerCase() as typeof event, by };
+    async (
+      session,
+      { shard, broker, resource, event, by, search, since, before, limit, follow }: Options,
+    ) => {
+      const filter = { shard, broker, resource, event: event?.toLowerCase() as typeof event, by, search };
       const most = limit ?? (since === undefined ? DEFAULT_ROWS : Infinity);
       const data =
         since !== undefined && 'wallMs' in since

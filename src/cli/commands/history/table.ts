@@ -1,5 +1,6 @@
 import type { HistoryEvent } from '../../../state/index.ts';
 import { durationText } from '../../../views/duration.ts';
+import { shardRanges } from '../../../views/history-names.ts';
 import { resourceText, table, type Column } from '../../framework/output/output.ts';
 
 const WARNINGS: ReadonlySet<HistoryEvent['event']> = new Set([
@@ -12,7 +13,7 @@ const WARNINGS: ReadonlySet<HistoryEvent['event']> = new Set([
   'shard_parked',
 ]);
 /** A narrow table shows this many ranges of shards. */
-const MOST_RANGES = 4;
+const MOST_RANGES = 12;
 
 /** Returns `2026-03-01T03:12:45Z`. */
 export function wallText(wallMs: number): string {
@@ -60,12 +61,8 @@ export function simulatedTable(rows: readonly (Told & { readonly virtualMs: numb
 function subjectText({ brokers, resource, shards }: Told, mostRanges: number): string | null {
   if (resource === null) return brokers.length === 1 ? brokers.join() : null;
   if (shards.length === 0) return resourceText(resource);
-  const ranges: { from: number; to: number }[] = [];
-  for (const number of shards.toSorted((a, b) => a - b)) {
-    const last = ranges.at(-1);
-    if (last?.to === number - 1) last.to = number;
-    else ranges.push({ from: number, to: number });
-  }
-  if (ranges.length > mostRanges) return `${resourceText(resource)} (${shards.length} shards)`;
-  return `${resourceText(resource)}/${ranges.map(({ from, to }) => (from === to ? from : `${from}-${to}`)).join()}`;
+  const ranges = shardRanges(shards);
+  const shown = ranges.slice(0, mostRanges).map(({ from, to }) => (from === to ? from : `${from}-${to}`));
+  const more = shards.filter((number) => number >= (ranges[mostRanges]?.from ?? Infinity)).length;
+  return `${resourceText(resource)}/${shown.join()}${more > 0 ? ` and ${more} more` : ''}`;
 }

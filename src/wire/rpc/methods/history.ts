@@ -1,8 +1,10 @@
 import * as z from 'zod';
 import { splitShard } from '../../../../placement/model/index.ts';
 import { EvenkeelError, notFound, noResource } from '../../../errors.ts';
+import { inSlices } from '../../../platform/slices.ts';
 import { HISTORY_EVENTS, type HistoryRow, type StateView } from '../../../state/index.ts';
 import { completeFrom, filterHistory, worded, type HistoryFilter } from '../../../views/index.ts';
+import { mentions } from '../../../views/history-names.ts';
 import { defineRead } from '../method.ts';
 import {
   counterSchema,
@@ -33,6 +35,14 @@ const list = defineRead({
       .optional()
       .describe('only events with this name'),
     by: z.string().min(1).max(1_024).optional().describe('only what this principal asked for'),
+    search: z
+      .string()
+      .min(1)
+      .max(512)
+      .optional()
+      .describe(
+        'only events with this text in their name, subjects, sentences or principal, in any letter case',
+      ),
     withinMs: z.int().min(1).optional().describe("only events at most this old, by this node's wall clock"),
     before: counterSchema.optional().describe('only events with a lower id'),
     after: counterSchema
@@ -53,26 +63,30 @@ const list = defineRead({
   },
   http: { verb: 'GET', path: '/history' },
   async handler({ node: { state }, clock, admitLarge, scope }, params) {
-    const { withinMs = Infinity, before = Infinity, after, limit } = params;
+    const { withinMs = Infinity, before = Infinity, after, search, limit } = params;
     await admitLarge();
+    const { revision } = state;
+    const { lastId } = state.history;
     const rows = state.history.list();
     // The events of a named resource include those under its former names.
     const isNamed = (params.resource ?? params.shard) !== undefined;
     const visible = isNamed || !scope.isLimited ? rows : rows.filter((row) => isInScope(row, scope, state));
     checkNames(state, visible, params);
     const fromMs = clock.wallNow() - withinMs;
-    const found = filterHistory(visible, params).filter(
-      ({ id, wallMs }) => id < before && id > (after ?? 0) && wallMs >= fromMs,
-    );
+    const found: HistoryRow[] = [];
+    await inSlices(filterHistory(visible, params), clock, (row) => {
+      const isInRange = row.id < before && row.id > (after ?? 0) && row.wallMs >= fromMs;
+      if (isInRange && (search === undefined || mentions(worded(row), search))) found.push(row);
+    });
     const items = after === undefined ? found.slice(-limit) : found.slice(0, limit);
     const next = found.length > limit ? (items.at(after === undefined ? 0 : -1)?.id ?? null) : null;
     const whole = completeFrom(rows);
     const hasGaps = whole !== null && whole.id > (after ?? next ?? 0) + 1 && whole.wallMs >= fromMs;
     return {
-      revision: state.revision,
+      revision,
       items: items.map(worded),
       next,
-      lastId: state.history.lastId,
+      lastId,
       completeFrom: hasGaps ? { id: whole.id, wallMs: whole.wallMs } : null,
     };
   },

@@ -37,6 +37,8 @@ import {
   shardSchema,
 } from '../schemas/common.ts';
 import { conditionSchema } from '../schemas/conditions.ts';
+import { keyHasText } from '../../../views/key-search.ts';
+import { leadershipLines } from '../../../views/leadership.ts';
 import { defineRead, defineWrite } from '../method.ts';
 import {
   plannedMoveSchema,
@@ -203,7 +205,7 @@ function createRowFilter(
   known: Conditions,
 ): (row: AssignmentRow) => boolean {
   const { leader, broker, top, moving, unhealthy, affected } = filter;
-  const search = filter.search?.toLowerCase();
+  const { search } = filter;
   const isInTrouble = (row: AssignmentRow): boolean => {
     const { condition } = known.of(row.shard, row);
     if (condition !== 'served') return condition !== 'unwanted';
@@ -215,7 +217,7 @@ function createRowFilter(
     if (leader !== undefined && row.leader !== leader) return false;
     if (broker !== undefined && !row.replicas.includes(broker)) return false;
     if (moving && row.move === null && row.aim === undefined) return false;
-    if (search !== undefined && !row.shard.toLowerCase().includes(search)) return false;
+    if (search !== undefined && !keyHasText(row.shard, search)) return false;
     if (top !== undefined && row[top] === undefined) return false;
     return unhealthy || affected ? isInTrouble(row) : true;
   };
@@ -394,12 +396,16 @@ const explain = defineRead({
   http: { verb: 'GET', path: '/shard-assignments/{shard}/explain' },
   async handler(context, { shard }) {
     const explained = await context.askLeader('shard.explain', { shard });
-    const history = filterHistory(context.node.state.history.list(), { shard }).slice(-EXPLAINED_EVENTS);
+    const history = filterHistory(context.node.state.history.list(), { shard });
     const known = await conditionsNow(context, shard);
     const nowMs = known.observed?.nowMs ?? null;
     const { brokers } = context.node.state;
     const holders = (explained.assignment?.replicas ?? []).flatMap((id) => brokers.get(id) ?? []);
-    const place = [...explained.place, ...holders.flatMap((row) => modeLines(row, nowMs))];
+    const place = [
+      ...explained.place,
+      ...leadershipLines(history, explained.assignment?.leader),
+      ...holders.flatMap((row) => modeLines(row, nowMs)),
+    ];
     const copyStates = known.observed?.copies?.map(({ shard: _shard, ...copy }) => copy);
     return {
       ...explained,
@@ -407,7 +413,7 @@ const explain = defineRead({
       condition: known.of(shard),
       offsets: withAge(explained.offsets, nowMs),
       place,
-      history: history.map(worded),
+      history: history.slice(-EXPLAINED_EVENTS).map(worded),
     };
   },
 });

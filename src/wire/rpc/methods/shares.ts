@@ -3,6 +3,7 @@ import { SHARE_ROLES } from '../../../../placement/layout/index.ts';
 import { noResource } from '../../../errors.ts';
 import { mapInSlices, stepsInSlices } from '../../../platform/slices.ts';
 import { rankShares, withShares } from '../../../views/index.ts';
+import { keyHasText } from '../../../views/key-search.ts';
 import { defineRead } from '../method.ts';
 import { counterSchema, resourceKeySchema } from '../schemas/common.ts';
 import { zoneFields } from '../schemas/zones.ts';
@@ -55,9 +56,8 @@ const shares = defineRead({
     const { revision } = state;
     return withShares(state, clock, async (table) => {
       const ranking = await rankShares(table, by, clock);
-      const text = search.toLowerCase();
       const found = ranking.filter(
-        ({ resource }) => (only ?? resource) === resource && resource.toLowerCase().includes(text),
+        ({ resource }) => (only ?? resource) === resource && keyHasText(resource, search),
       );
       // A limited caller has named one resource, and sees only its workers.
       const isShown = table.brokers.map(({ id }) => scope.hasBroker(state.brokers.get(id)));

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { NEWEST_CLUSTER_VERSION } from '../../../../placement/model/features.ts';
 import { worded } from '../../../../src/views/index.ts';
 import { decided, layoutHeader, replicated, staged } from '../../../support/rows.ts';
 import { Harness } from '../harness.ts';
@@ -61,7 +62,7 @@ it('the life of a broker is told in these words', () => {
     broker_down | b3 | incarnation 2 | it was silent for 6 s
     broker_registered | b3 | incarnation 3
     damping_began | b3 | for 4 m | it went down 2 times
-    broker_drained | b3
+    broker_drained | b3 | its drain begins
     broker_removed | b3"
   `);
 });
@@ -117,7 +118,7 @@ it('the life of a shard is told in these words', () => {
     "shards_placed | stream:s | 0
     out_of_sync | b2 | stream:s | 0 | the copy on b2, as b1 reports
     in_sync | b2 | stream:s | 0 | the copy on b2, as b1 reports
-    layout_made | b1 | layout 1: leader moves 0, copies 0 | broker drained b1
+    layout_made | b1 | layout 1: leader moves 0, copies 0 | drain began b1
     move_started | b1,b2 | stream:s | 0 | leader b1 -> b2 | drain, layout 1: by the test
     move_abandoned | b1,b2 | stream:s | 0 | leader b1 -> b2 | by the test
     move_started | b1,b2 | stream:s | 0 | leader b1 -> b2
@@ -125,4 +126,36 @@ it('the life of a shard is told in these words', () => {
     leader_promoted | b2,b1 | stream:s | 0 | leader b2 -> b1 | by the test
     copy_dropped | b2 | stream:s | 0 | b2 drops its copy | surplus, layout 1: by the test"
   `);
+});
+
+const atNewest = (script: (h: Harness) => void) =>
+  told((h) => {
+    h.ok({ type: 'raiseVersion', to: NEWEST_CLUSTER_VERSION });
+    script(h);
+  })
+    .split('\n')
+    .filter((line) => /^(broker_drained|drain_finished|policy_changed|resource_deleted)/.test(line));
+
+it('a drain ends when the last copy has gone, or at once if there is none', () => {
+  const lines = atNewest((h) => {
+    h.place({ next: decided(['b1']) });
+    for (const broker of ['b1', 'b2']) h.ok({ type: 'setDrain', broker, drain: true });
+    h.ok({ type: 'deleteResource', ...S });
+    h.ok({ type: 'overrideBroker', broker: 'b1', change: { weight: 2 } });
+  });
+  expect(lines).toEqual([
+    'broker_drained | b1 | its drain begins',
+    'broker_drained | b2 | its drain begins',
+    'drain_finished | b2 | it has no copies left',
+    'resource_deleted | stream:s',
+    'drain_finished | b1 | it has no copies left',
+  ]);
+});
+
+it('storing the default of dampAfterDowns is no change of the policy', () => {
+  const lines = atNewest((h) => {
+    for (const dampAfterDowns of [1, 3])
+      h.ok({ type: 'setPolicy', expectedRevision: null, patch: { dampAfterDowns } });
+  });
+  expect(lines).toEqual(['policy_changed | dampAfterDowns 1 -> 3']);
 });

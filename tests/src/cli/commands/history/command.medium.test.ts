@@ -24,7 +24,8 @@ const page = async (line: string) =>
 const ids = async (line: string): Promise<number[]> => (await page(line)).items.map(({ id }) => id);
 const range = (from: number, length: number): number[] => Array.from({ length }, (_, i) => from + i);
 function toggle(times: number): void {
-  for (let i = 0; i < times; i++) h.ok({ type: 'setDrain', broker: 'b1', drain: !h.broker('b1').drain });
+  for (let i = 0; i < times; i++)
+    h.ok({ type: 'overrideBroker', broker: 'b1', change: { weight: (h.broker('b1').weight % 2) + 1 } });
 }
 
 /** Runs a command that prints JSON lines. Acts after its first line, and ends it once it has printed a text. */
@@ -56,6 +57,14 @@ it('history filters by shard, resource, broker, principal and age, also for what
   expect(await ids('--broker b1 --by token:ann')).toEqual([6]);
 });
 
+it('history searches all events, and not only those of a page', async () => {
+  h.place({ shard: 'stream:s/2', next: decided(['b1']) });
+  toggle(1_200);
+  expect(await ids('--search S/2')).toEqual([3]);
+  expect(await ids('--search stream')).toEqual([]);
+  expect(await ids('--search stream:s')).toEqual([2, 3]);
+});
+
 it('history reads many pages, and reports dropped events only where it shows their range', async () => {
   toggle(12_100);
   expect(await ids('--since 3h')).toEqual(range(103, 12_000));
@@ -69,9 +78,9 @@ it('history --follow prints each event once, however fast they come', async () =
 });
 
 it('a watch has the events only if it asks for them', async () => {
-  const lines = await followed('watch --from-revision 1 --history', () => toggle(1), 'broker_drained');
+  const lines = await followed('watch --from-revision 1 --history', () => toggle(1), 'broker_changed');
   expect(lines.map(({ kind }) => kind)).toEqual(['resource', 'history', 'broker', 'history']);
-  expect(await followed('watch --from-revision 1', () => {}, 'draining')).toHaveLength(2);
+  expect(await followed('watch --from-revision 1', () => {}, '"weight":1')).toHaveLength(2);
 });
 
 it('the metrics count an event once for each of its shards', async () => {

@@ -1,0 +1,32 @@
+// How the command line and the console name an event and its shards. The search of the history finds these words.
+import type { HistoryEvent } from '../state/index.ts';
+import { keyHasText } from './key-search.ts';
+
+/** Returns the name of an event for people. `broker_drained` is the beginning of a drain, and not its end. */
+export function eventText(event: string): string {
+  return event === 'broker_drained' ? 'drain began' : event.replaceAll('_', ' ');
+}
+
+/** Returns the runs of consecutive numbers, in order. */
+export function shardRanges(shards: readonly number[]): { readonly from: number; readonly to: number }[] {
+  const ranges: { from: number; to: number }[] = [];
+  for (const number of shards.toSorted((a, b) => a - b)) {
+    const last = ranges.at(-1);
+    if (last?.to === number - 1) last.to = number;
+    else ranges.push({ from: number, to: number });
+  }
+  return ranges;
+}
+
+/** Whether an event has the text in its name, its subjects, its sentences or its principal, in any letter case. */
+export function mentions(row: HistoryEvent, text: string): boolean {
+  const { event, resource, shards, brokers, detail, because, by } = row;
+  const keys = resource === null ? [] : [resource, ...shards.map((number) => `${resource}/${number}`)];
+  const wanted = text.toLowerCase();
+  return (
+    keys.some((key) => keyHasText(key, text)) ||
+    [event, eventText(event), ...brokers, detail, because ?? '', by ?? ''].some((own) =>
+      own.toLowerCase().includes(wanted),
+    )
+  );
+}
