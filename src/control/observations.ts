@@ -86,7 +86,8 @@ function listWaits(unserved: Iterable<Unserved>, nowMs: number): [string, number
   return [...opening, ...others].slice(0, MAX_WAITS);
 }
 
-function describeAbsence(leaderTerm: LeaderTerm, row: BrokerRow): Observations['absent'] {
+/** Returns an entry if the broker has missed a heartbeat. */
+export function describeAbsence(leaderTerm: LeaderTerm, row: BrokerRow): Observations['absent'] {
   const { liveness } = leaderTerm.leases;
   // A broker that this Raft leader has never heard may have died with the last one.
   if (row.imported || liveness.isConnected(row)) return [];

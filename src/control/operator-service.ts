@@ -17,7 +17,7 @@ import { shardIdOf, type AssignmentRow, type StateView } from '../state/index.ts
 import { shardLinkLines } from '../protocol/index.ts';
 import { adopt } from './adopt.ts';
 import { cancelAll } from './cancel-all.ts';
-import { observe } from './observations.ts';
+import { describeAbsence, observe } from './observations.ts';
 import { isDurable } from './outages/unserved-shards.ts';
 import { toPlacementRow } from './placement-rows.ts';
 import { reportProgress, reportStatus } from './progress.ts';
@@ -315,7 +315,7 @@ function brokerContacts(leaderTerm: LeaderTerm, state: StateView): BrokerContact
     .filter(({ lifecycle, imported }) => !imported && (lifecycle === 'live' || lifecycle === 'draining'))
     .map((row) => ({
       id: row.id,
-      connected: liveness.sessionLives(row),
+      connected: liveness.sessionLives(row) && describeAbsence(leaderTerm, row).length === 0,
       heardAgoMs: Math.round(liveness.silentForMs(row.id, row.incarnation)),
       ...traffic.get(row.id),
       ...vitals.get(row.id),

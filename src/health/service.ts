@@ -50,8 +50,10 @@ const ADVICE: Partial<Record<ShardCause, (count: CauseCount, state: Advised) => 
   owner_down: startOrWait,
   owner_silent: startOrWait,
   owner_lacks_records: () => 'start a broker with a copy in sync',
-  owner_cut_off: ({ broker }) => `start ${broker}, or check its way to the nodes`,
-  owner_not_reached: () => 'see the check links',
+  owner_cut_off: ({ broker }, { cutOff }) =>
+    cutOff?.has(broker ?? '') === true
+      ? 'see the check links'
+      : `start ${broker}, or check its way to the nodes`,
   not_confirmed: (count) =>
     count.error === undefined
       ? readTheLog(count)
@@ -105,12 +107,12 @@ export function serviceChecks(
     ],
   };
   return [
-    leadersCheck(counts, state),
+    leadersCheck(counts, { brokers: state.brokers, cutOff }),
     ...[appends, workersCheck(conditions, counts), deploy].filter(({ detail }) => detail !== ''),
   ];
 }
 
-function leadersCheck(counts: readonly CauseCount[], state: Rows): Finding {
+function leadersCheck(counts: readonly CauseCount[], state: Advised): Finding {
   const among = (...wanted: string[]): CauseCount[] =>
     counts.filter(({ condition }) => wanted.includes(condition));
   const unserved = among('unserved');

@@ -18,5 +18,7 @@ export function conditionText(found: Worded): string {
 /** Returns `its handler fails: no database`. */
 export function causeText({ cause, error }: Pick<Worded, 'cause' | 'error'>): string {
   if (cause === null) return 'its owner serves it';
-  return SHARD_CAUSES[cause].says + (error === undefined ? '' : `: ${error}`);
+  // A node of a later release may know more causes.
+  const says = Object.hasOwn(SHARD_CAUSES, cause) ? SHARD_CAUSES[cause].says : cause.replaceAll('_', ' ');
+  return says + (error === undefined ? '' : `: ${error}`);
 }

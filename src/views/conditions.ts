@@ -31,7 +31,7 @@ export interface ShardCondition {
    * not known.
    */
   readonly forMs: number | null;
-  /** The first line of what its handler has thrown, why its copy has failed, why it is parked or not confirmed, or why its appends are refused. */
+  /** The first line of what its handler has thrown, why its copy has failed, why it is parked, cut off or not confirmed, or why its appends are refused. */
   readonly error?: string;
 }
 
@@ -112,6 +112,7 @@ export class Conditions {
         fenceTimeoutOf(this.state.brokers.get(leader), this.state.policy),
         comparison === undefined ? Infinity : COMPARISON_MS,
       );
+    const isNotReached = durable === true && row !== undefined && this.#isNotReached(row);
     const cause = diagnoseShard({
       resource,
       isExclusive: exclusive !== false,
@@ -120,7 +121,7 @@ export class Conditions {
       lastWorkers: isRun ? undefined : this.#lastWorkersOf(resource),
       reported: reported?.cause ?? (this.#partial.has(leader) ? 'unreported' : undefined),
       isLoading: this.#loading.has(shard),
-      isNotReached: durable === true && row !== undefined && this.#isNotReached(row),
+      isNotReached,
       isOverdue: waitedMs !== undefined && waitedMs >= limitMs(),
       isStale: this.observed === null,
     });
@@ -140,7 +141,8 @@ export class Conditions {
       return { condition: 'unserved', cause, forMs, ...(failed.error !== '' && { error: failed.error }) };
     }
     const ownError = cause === 'handler_fails' || cause === 'appends_stall' ? reported?.error : undefined;
-    const error = cause === 'not_confirmed' ? comparison : ownError;
+    const linkError = cause === 'owner_cut_off' && isNotReached ? 'other brokers cannot reach it' : undefined;
+    const error = cause === 'not_confirmed' ? comparison : (ownError ?? linkError);
     const ownMs = cause === reported?.cause ? reported.forMs : waitedMs;
     const forMs = this.observed && (this.#absentForMs(leader, this.observed.nowMs) ?? ownMs ?? null);
     return { condition: conditionFor(cause), cause, forMs, ...(error !== undefined && { error }) };

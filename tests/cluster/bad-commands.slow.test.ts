@@ -221,6 +221,7 @@ const TAKEN: Readonly<Record<string, readonly string[]>> = {
   '*': ['endpoints'],
   dev: ['data-dir'],
   export: ['out'],
+  history: ['search'],
   'broker run': ['id', 'cluster-id', 'data-dir', 'listen', 'zone', 'label'],
 };
 

@@ -48,11 +48,7 @@ export const SHARD_CAUSES = {
   owner_disconnected: { condition: 'unknown', says: 'its owner has lost its connection, and may have died' },
   owner_cut_off: {
     condition: 'unknown',
-    says: 'its owner is not heard: it has died, or serves on without a lease',
-  },
-  owner_not_reached: {
-    condition: 'unknown',
-    says: 'other brokers cannot reach its owner, so clients probably cannot either',
+    says: 'its owner is cut off, and may or may not serve it',
   },
   unreported: { condition: 'unknown', says: 'its owner has more unserved shards than it can report' },
   no_quorum: { condition: 'unknown', says: 'this node gets no answer from a Raft leader' },
@@ -117,7 +113,7 @@ export function diagnoseShard(facts: ShardFacts): ShardCause | null {
   if (facts.lastWorkers === 'stopped') return 'scaled_to_zero';
   if (facts.ofRow === 'parked') return 'parked';
   const cause = ownerCause(facts) ?? loadCause(facts) ?? facts.ofRow ?? facts.reported ?? null;
-  if (cause === null) return facts.isNotReached === true ? 'owner_not_reached' : null;
+  if (cause === null) return facts.isNotReached === true ? 'owner_cut_off' : null;
   if (facts.lastWorkers === 'crashed' && cause !== 'owner_cut_off') return 'no_worker';
   return (facts.isOverdue === true ? WHEN_OVERDUE[cause] : undefined) ?? cause;
 }
