@@ -24,7 +24,9 @@ it.each([
   ['cache:jobs/3', ['cache:jobs/3']],
   ['Jobs/3', ['cache:jobs/3']],
   ['jobs user 42', ['user 42 in cache:jobs']],
-  ['user-42', ['user-42 in cache:jobs', 'user-42 in stream:shop/orders']],
+  ['shop/orders/user-42', ['user-42 in stream:shop/orders']],
+  ['shop/or', ['shop/orders']],
+  ...['user-42', 'jobs/99', 'b9', 'down', 'stream'].map((text) => [text, []]),
 ])('"%s" finds %j', (text, expected) => {
   expect(found(text).sort()).toEqual(expected.toSorted());
 });

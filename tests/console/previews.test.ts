@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { loadsAfter } from '../../console/src/plan/measures.ts';
 import { atOnce, readChanges, sourceOf } from '../../console/src/what-if/changes.ts';
 import { preview, type Preview } from '../../console/src/what-if/preview.ts';
-import { parseClusterFile } from '../../src/cluster-file/index.ts';
+import { parseClusterFile, parseEvents } from '../../src/cluster-file/index.ts';
 import { planFile, simulate } from '../../placement/what-if/index.ts';
 import type { ClusterFile } from '../../placement/model/index.ts';
 import { fileOf, JOBS, JOBS_LABEL } from './cluster.ts';
@@ -35,19 +35,36 @@ const HOT = fileOf({
 });
 
 it('added workers take their share of a service', () => {
-  const { sides, warnings } = tried(SERVICE, sourceOf('add-workers', ['1', 'cache:jobs', '']));
-  expect([sides.after.leaders.counts, warnings]).toEqual([[2, 2], []]);
+  const { sides, failure } = tried(SERVICE, sourceOf('add-workers', ['1', 'cache:jobs', '']));
+  expect([sides.after.leaders.counts, failure]).toEqual([[2, 2], null]);
 });
 
 it('added brokers get nothing of a service, and the preview says why', () => {
-  expect(tried(SERVICE, 'add:2').warnings).toEqual([expect.stringContaining('Add workers')]);
+  expect(tried(SERVICE, 'add:2').failure?.lines).toEqual([expect.stringContaining('Add workers')]);
 });
 
 it('a drain without another place for the copies cannot finish', () => {
-  expect(tried(HOT, 'drain:b1').warnings).toEqual([
+  expect(tried(HOT, 'drain:b1').failure?.lines).toEqual([
     expect.stringMatching(/^The drain of b1 cannot finish: 4 copies stay/),
   ]);
-  expect(tried(HOT, 'drain:b1', 'add:1').warnings).toEqual([]);
+  expect(tried(HOT, 'drain:b1', 'add:1').failure).toBeNull();
+});
+
+it('a drain that an uncordon would let finish says so, and is no verdict on another change', () => {
+  const cordon = { untilMs: 3_600_000, reason: '' };
+  const cluster = { ...HOT, brokers: [...HOT.brokers, { ...HOT.brokers[0], id: 'b3', cordon }] };
+  expect(tried(cluster, 'drain:b1').failure?.lines).toEqual([expect.stringContaining('Uncordon b3 first')]);
+  expect(tried(cluster, 'drain:b1', 'drain:b2').failure?.lines.join()).toContain('Add a broker first');
+  const draining = simulate(cluster, { events: parseEvents('[{"drain":"b1"}]', '') }).phases[1].cluster;
+  expect(tried(draining, 'weight:b2:2')).toMatchObject({
+    failure: null,
+    notes: [expect.stringContaining('The drain of b1 cannot finish')],
+  });
+});
+
+it('a change is not blamed for the outage that it meets', () => {
+  const lost = simulate(SERVICE, { events: parseEvents('[{"down":"w1"}]', '') }).phases[1].cluster;
+  expect(tried(lost, 'add:1')).toMatchObject({ caused: [], harmedBefore: 4 });
 });
 
 it('a resource that is lost for good is on the map, although nothing of it moves', () => {
@@ -83,12 +100,12 @@ it('a preview warns of the zone losses that the moves which are due already woul
       return { shard: `stream:s/${n}`, leader: replicas[0], replicas };
     }),
   });
-  expect(tried(cluster).warnings).toEqual([expect.stringContaining('appends of 2 shards, instead of 0')]);
+  expect(tried(cluster).notes).toEqual([expect.stringContaining('appends of 2 shards, instead of 0')]);
 });
 
 const RACKS = parseClusterFile(readFileSync('examples/racks.json', 'utf8'));
 const RUNNING_RACKS = simulate(RACKS, { events: [] }).phases[0]!.cluster;
-const harmOf = ({ outages }: Preview) => outages.map(({ text }) => text);
+const harmOf = ({ caused }: Preview) => caused.map(({ text }) => text);
 
 it('a file without assignments is judged like the same cluster running', () => {
   const [file, running] = [RACKS, RUNNING_RACKS].map((cluster) => tried(cluster, 'lose-zone:a'));

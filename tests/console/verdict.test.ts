@@ -1,4 +1,6 @@
+import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
+import { GUIDE_SECTIONS } from '../../console/src/health/guide-sections.ts';
 import { verdictOf } from '../../console/src/health/verdict.ts';
 import { fact } from '../../src/health/facts.ts';
 import { asCheck, type Finding } from '../../src/health/table.ts';
@@ -11,6 +13,30 @@ it('checks that pass give no finding', () => {
     level: 'fine',
     findings: [],
   });
+});
+
+it('a check that passes with a finding is a note, which yields to any failure', () => {
+  const note = asCheck({
+    name: 'names',
+    ok: true,
+    detail: 'why',
+    facts: [fact('id_doubtful', { broker: 'B1' })],
+  });
+  expect(verdictOf([note])).toMatchObject({ level: 'note', summary: 'A zone or an id may be a mistake.' });
+  expect(verdictOf([note, failed('paused')]).level).toBe('planned');
+});
+
+it('every section that a finding links to is in its guide', () => {
+  for (const [guide, sections] of Object.entries(GUIDE_SECTIONS)) {
+    const headings = readFileSync(`docs/guides/${guide}.md`, 'utf8').match(/(?<=^#+ ).*/gm);
+    const anchors = headings.map((title) =>
+      title
+        .toLowerCase()
+        .replaceAll(/[^\w -]/g, '')
+        .replaceAll(' ', '-'),
+    );
+    expect(anchors).toEqual(expect.arrayContaining(Object.values(sections)));
+  }
 });
 
 it('an outage comes first, and alone makes the summary', () => {

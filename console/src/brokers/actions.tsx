@@ -1,13 +1,17 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Broker } from '../../../placement/model/index.ts';
+import type { AdminResult } from '../../../src/client/index.ts';
+import { modeLines } from '../../../src/views/broker-modes.ts';
 import { useQuery } from '../data/query.ts';
+import { CallError } from '../data/rpc.ts';
 import { call } from '../data/session.ts';
 import { POLICY } from '../plan/policy.tsx';
-import { Confirm, type Action } from '../ui/confirm.tsx';
-import { Loaded } from '../ui/parts.tsx';
+import { Confirm, CONFIRM_FORM, type Action } from '../ui/confirm.tsx';
+import { Loaded } from '../ui/loaded.tsx';
 import { atOnce } from '../what-if/changes.ts';
 import { Simulated } from '../what-if/simulated.tsx';
+import { stateOf } from './state.ts';
 
 const HOUR_MS = 3_600_000;
 /** As `--for` takes them. */
@@ -27,6 +31,8 @@ interface Terms {
 }
 
 interface Definition {
+  /** The field of the broker that the action sets. */
+  readonly sets: 'drain' | 'maintenance' | 'cordon';
   /** Only a mode that ends by itself has one. */
   readonly usualDuration?: Duration;
   readonly action: (id: string, terms: Terms) => Action;
@@ -36,6 +42,7 @@ interface Definition {
 
 const VERBS = {
   Drain: {
+    sets: 'drain',
     action: (id) => ({
       title: `Drain ${id}`,
       effect:
@@ -47,6 +54,7 @@ const VERBS = {
     event: (id) => ({ drain: id }),
   },
   Undrain: {
+    sets: 'drain',
     action: (id) => ({
       title: `Undrain ${id}`,
       effect: 'It gets its share of shards again.',
@@ -57,6 +65,7 @@ const VERBS = {
     event: (id) => ({ undrain: id }),
   },
   Maintenance: {
+    sets: 'maintenance',
     usualDuration: '1h',
     action: (id, { params, flags }) => ({
       title: `Begin maintenance of ${id}`,
@@ -68,6 +77,7 @@ const VERBS = {
     event: (id, forMs) => ({ maintenance: { id, forMs } }),
   },
   'End maintenance': {
+    sets: 'maintenance',
     action: (id) => ({
       title: `End maintenance of ${id}`,
       effect: 'It gets its leaderships back.',
@@ -78,6 +88,7 @@ const VERBS = {
     event: (id) => ({ endMaintenance: id }),
   },
   Cordon: {
+    sets: 'cordon',
     usualDuration: '7d',
     action: (id, { params, flags }) => ({
       title: `Cordon ${id}`,
@@ -89,6 +100,7 @@ const VERBS = {
     event: (id, forMs) => ({ cordon: { id, forMs } }),
   },
   Uncordon: {
+    sets: 'cordon',
     action: (id) => ({
       title: `Uncordon ${id}`,
       effect: 'It gets new shards again.',
@@ -112,7 +124,8 @@ function verbsFor({ drain, maintenance, cordon }: Broker): BrokerVerb[] {
 
 /** The action that an operator has chosen, and has yet to confirm. */
 export interface Asked {
-  readonly id: string;
+  /** The broker as the operator has seen it. */
+  readonly broker: Broker;
   readonly verb: BrokerVerb;
 }
 
@@ -129,7 +142,7 @@ export function BrokerButtons(props: {
           key={place}
           type="button"
           aria-label={`${verb} ${broker.id}`}
-          onClick={() => onAsk({ id: broker.id, verb })}
+          onClick={() => onAsk({ broker, verb })}
         >
           {verb}
         </button>
@@ -139,8 +152,14 @@ export function BrokerButtons(props: {
 }
 
 /** Confirms an action on a broker, with a preview of the moves that follow. */
-export function BrokerDialog({ id, verb, onClose }: Asked & { readonly onClose: () => void }): JSX.Element {
-  const { usualDuration, action, event }: Definition = VERBS[verb];
+export function BrokerDialog({
+  broker: seen,
+  verb,
+  onClose,
+}: Asked & { readonly onClose: () => void }): JSX.Element {
+  const { id } = seen;
+  const { sets, usualDuration, action, event }: Definition = VERBS[verb];
+  const { data } = useQuery('broker.show', { id });
   const [duration, setDuration] = useState(usualDuration ?? '1h');
   const [reason, setReason] = useState('');
   const forMs = DURATIONS[duration];
@@ -148,8 +167,15 @@ export function BrokerDialog({ id, verb, onClose }: Asked & { readonly onClose: 
     params: { forMs, ...(reason !== '' && { reason }) },
     flags: ['--for', duration, ...(reason === '' ? [] : ['--reason', reason])],
   };
+  const offered = action(id, terms);
+  // The page may lag behind, so the action reads the broker once more.
+  const run = async (): Promise<unknown> => {
+    const change = changeOf(seen, await call('broker.show', { id }), sets);
+    if (change !== undefined) throw new CallError('stale', change);
+    return offered.run();
+  };
   return (
-    <Confirm action={action(id, terms)} onClose={onClose}>
+    <Confirm action={{ ...offered, run }} obstacle={data && changeOf(seen, data, sets)} onClose={onClose}>
       {usualDuration && (
         <div class="row fields">
           <div>
@@ -168,6 +194,7 @@ export function BrokerDialog({ id, verb, onClose }: Asked & { readonly onClose: 
             <label for="reason">Reason, for other operators</label>
             <input
               id="reason"
+              form={CONFIRM_FORM}
               maxLength={256}
               value={reason}
               onInput={({ currentTarget }) => setReason(currentTarget.value)}
@@ -179,6 +206,17 @@ export function BrokerDialog({ id, verb, onClose }: Asked & { readonly onClose: 
       <Moves event={event(id, forMs)} />
     </Confirm>
   );
+}
+
+/** Says how the field differs from what the operator has seen, if it does. */
+function changeOf(
+  seen: Broker,
+  { broker, nowMs }: AdminResult<'broker.show'>,
+  field: Definition['sets'],
+): string | undefined {
+  if (JSON.stringify(seen[field]) === JSON.stringify(broker[field])) return undefined;
+  const now = [`It is ${stateOf(broker).text} now`, ...modeLines(broker, nowMs)].join('. ');
+  return `${broker.id} has changed since this dialog opened. ${now}. Close the dialog, and choose again.`;
 }
 
 /** A pause only delays the moves of an action, so the preview looks beyond it. */

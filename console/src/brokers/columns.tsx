@@ -3,6 +3,7 @@ import type { JSX } from 'preact';
 import type { ShareRow } from '../../../placement/layout/index.ts';
 import { releaseOf } from '../../../placement/model/index.ts';
 import { bytesText } from '../../../src/platform/text/byte-sizes.ts';
+import { linkLines } from '../../../src/protocol/link-text.ts';
 import { findingLines, modeLines } from '../../../src/views/broker-modes.ts';
 import { durationText } from '../../../src/views/duration.ts';
 import { href } from '../data/route.ts';
@@ -25,6 +26,7 @@ export function notesOf(broker: BrokerItem, nowMs: number | null): string[] {
   return [
     ...modeLines(broker, nowMs),
     ...findingLines(broker),
+    ...linkLines(broker.brokenLinks ?? [], new Map([[broker.id, broker]])),
     ...(isDue
       ? [`its copies are replaced in ${durationText(restoreAtMs - nowMs)}, if other brokers can take them`]
       : []),

@@ -1,7 +1,7 @@
 import { hasDeparted, hasFailingHandlers, releaseOf, type Broker } from '../../../placement/model/index.ts';
 import { hasWorkerLabel, namedResources } from '../../../placement/model/broker/workers.ts';
 import type { AdminResult } from '../../../src/client/index.ts';
-import { compareNames, HARM, type Tone } from '../ui/text.ts';
+import { compareNames, HARM, shortName, type Tone } from '../ui/text.ts';
 
 export type BrokerItem = AdminResult<'broker.list'>['items'][number];
 
@@ -106,6 +106,6 @@ export function searchTexts(broker: BrokerItem): string[] {
     stateOf(broker).text,
     releaseOf(broker),
     ...labelTexts(broker.labels),
-    ...servicesOf(broker),
+    ...servicesOf(broker).map(shortName),
   ];
 }

@@ -24,6 +24,9 @@ const REPEAT_LARGE_MS = 60_000;
 /** Views of one resource can do without these, which limited credentials are denied. */
 const CLUSTER_READS: ReadonlySet<AdminMethod> = new Set(['cluster.status', 'placement.levels']);
 
+/** These are answers, and no failures to get one, so an earlier answer is void. */
+const FINAL_ERRORS: ReadonlySet<string> = new Set(['not_found', 'permission_denied']);
+
 /** A method and its params. A view names its first reads this way, so that the shell can read them ahead. */
 export type Read<M extends AdminMethod = AdminMethod> = readonly [method: M, params: Params<M>];
 
@@ -37,6 +40,8 @@ export interface Query<T> {
   readonly error?: CallError;
   /** When `data` was read, if that was before this view opened. */
   readonly readAtMs?: number;
+  /** Whether the subject that is not found was there while this view was open. */
+  readonly wasFound?: boolean;
 }
 
 type Answered<M extends AdminMethod> = Query<AdminResult<M>> & {
@@ -89,8 +94,13 @@ async function follow<M extends AdminMethod>(
       } catch (thrown) {
         const error = asCallError(thrown);
         wasCutOff = error.code === 'disconnected';
-        // An answer to other params must not stay under the heading of these.
-        if (!signal.aborted) update((last) => ({ ...(last.params === params ? last : earlier()), error }));
+        if (!signal.aborted)
+          update((last) => {
+            // An answer to other params must not stay under the heading of these.
+            const own = last.params === params ? last : earlier();
+            if (!FINAL_ERRORS.has(error.code)) return { ...own, error };
+            return { error, params, wasFound: own.data !== undefined || own.wasFound === true };
+          });
       }
     }
     // The wait for a lost node says nothing about the cost of the read, and the next connection must get one at once.
@@ -102,11 +112,12 @@ async function follow<M extends AdminMethod>(
 
 /** Joins two reads into one that has data once both have. */
 export function both<A, B>(a: Query<A>, b: Query<B>): Query<[A, B]> {
-  const error = a.error ?? b.error;
+  const { error, wasFound } = a.error ? a : b;
   const readAtMs = Math.min(a.readAtMs ?? Infinity, b.readAtMs ?? Infinity);
   return {
     ...(a.data && b.data && { data: [a.data, b.data] }),
     ...(error && { error }),
+    ...(wasFound && { wasFound }),
     ...(readAtMs < Infinity && { readAtMs }),
   };
 }

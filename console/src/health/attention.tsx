@@ -3,15 +3,16 @@ import { href } from '../data/route.ts';
 import { session } from '../data/session.ts';
 import { useStore } from '../data/store.ts';
 import { knownResources } from '../resources/reads.ts';
-import { Badge, Card, Command, Facts, Sentence } from '../ui/parts.tsx';
+import { Advice, Badge, Card, Command, Facts, Sentence } from '../ui/parts.tsx';
 import { counted, timeText } from '../ui/text.ts';
+import { GUIDE_SECTIONS } from './guide-sections.ts';
 import { LOOKS, verdictOf, type Check, type Finding } from './verdict.ts';
 
 /** The verdict, and under it each finding with its view, its command and its guide. */
 export function Attention({ checks }: { readonly checks: readonly Check[] }): JSX.Element {
   const { link, staleSinceMs } = useStore(session);
   const { level, findings, summary } = verdictOf(checks, knownResources());
-  const passed = checks.filter(({ ok }) => ok);
+  const passed = checks.filter(({ ok, note }) => ok && note !== true);
   // An old "all is well" must not stay green. Bad news stays, because the node that reports it may be right.
   const isOld = staleSinceMs !== null && (link === 'lost' || level !== 'outage');
   const { tone, headline } = LOOKS[isOld ? 'unknown' : level];
@@ -43,23 +44,27 @@ export function Attention({ checks }: { readonly checks: readonly Check[] }): JS
 function FindingLine({ finding }: { readonly finding: Finding }): JSX.Element {
   const { name, level, title, detail, view, guide, command } = finding;
   const { tone, short } = LOOKS[level];
+  const isFile = useStore(session).identity?.file !== null;
   return (
     <li class={tone}>
       <Badge tone={tone}>{short}</Badge>
       <div>
         <strong>{title}</strong>
         <p class="muted">
-          <Sentence text={detail} />
+          <Advice text={detail} />
         </p>
       </div>
       <div class="row">
-        <Command line={command} />
+        {!isFile && <Command line={command} />}
         {view && (
           <a class="strong" href={view.href}>
             {view.text}
           </a>
         )}
-        <a href={href(`guide/${guide}`)} aria-label={`Guide for ${name}`}>
+        <a
+          href={href(`guide/${guide}`, { section: GUIDE_SECTIONS[guide]?.[name] })}
+          aria-label={`Guide for ${name}`}
+        >
           Guide
         </a>
       </div>

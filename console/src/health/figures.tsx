@@ -2,6 +2,7 @@ import type { JSX } from 'preact';
 import type { AdminResult } from '../../../src/client/index.ts';
 import { isGone, isMissed, isSilent, nounsOf, type BrokerItem } from '../brokers/state.ts';
 import { href } from '../data/route.ts';
+import { lostText } from '../heat/cells.ts';
 import { Figure } from '../ui/parts.tsx';
 import { capitalized, counted, numberText, sum } from '../ui/text.ts';
 import type { Check } from './verdict.ts';
@@ -25,7 +26,8 @@ export function Figures({ checks, shares, brokers, moves }: Props): JSX.Element 
         value={`${numberText(matches - outOfLevel)} of ${numberText(matches)}`}
         href={href('levels')}
       >
-        {total.distance === 0 ? 'the totals are balanced' : 'the totals are not balanced'}
+        {lostText(shares, brokers) ??
+          (total.distance === 0 ? 'the totals are balanced' : 'the totals are not balanced')}
       </Figure>
       <Figure label="Moves" value={moves === undefined ? 'unknown' : numberText(moves)} href={href('plan')}>
         in flight
@@ -53,8 +55,10 @@ function ShardFigures({ checks, placed }: Pick<Props, 'checks'> & { readonly pla
   if (!checks.some(({ name, unknown }) => name === 'leaders' && unknown !== true))
     return (
       <>
-        <Figure label="Shards served" value="unknown" tone="warn">
-          {numberText(placed)} are placed
+        <Figure label="Shards served" value="unknown" tone="warn" href={unserved > 0 ? affected : undefined}>
+          {unserved > 0
+            ? `${numberText(unserved)} of ${numberText(placed)} may not be`
+            : `${numberText(placed)} are placed`}
         </Figure>
         {refusals}
       </>
@@ -97,6 +101,13 @@ function BrokerFigure({ brokers }: Pick<Props, 'brokers'>): JSX.Element {
   const missing = counting.filter((broker) => isGone(broker) || isSilent(broker));
   const zones = new Set(counting.flatMap(({ zone }) => zone ?? [])).size;
   const [first, second] = missing;
+  const label = `${capitalized(nounsOf(brokers).many)} up`;
+  if (brokers.some(({ connected }) => connected === null))
+    return (
+      <Figure label={label} value="unknown" tone="warn" href={href('brokers')}>
+        only a Raft leader knows that
+      </Figure>
+    );
   const usual = zones === 0 ? 'no zones' : `in ${counted(zones, 'zone')}`;
   const names =
     missing.length > 2
@@ -104,7 +115,7 @@ function BrokerFigure({ brokers }: Pick<Props, 'brokers'>): JSX.Element {
       : `${first?.id}${second ? ` and ${second.id}` : ''}`;
   return (
     <Figure
-      label={`${capitalized(nounsOf(brokers).many)} up`}
+      label={label}
       value={`${numberText(counting.length - missing.length)} of ${numberText(counting.length)}`}
       tone={missing.length > 0 && 'warn'}
       href={href(first && !second ? `broker/${first.id}` : 'brokers')}

@@ -10,8 +10,8 @@ type Named = Pick<Resource, 'name' | 'exclusive'>;
 
 const MAX_NAMED = 3;
 
-/** The worst first. `unknown`: the node cannot tell. */
-const LEVELS = ['outage', 'unknown', 'risk', 'planned', 'fine'] as const;
+/** The worst first. `unknown`: the node cannot tell. `note`: a check passes, but has found something. */
+const LEVELS = ['outage', 'unknown', 'risk', 'planned', 'note', 'fine'] as const;
 export type Level = (typeof LEVELS)[number];
 
 export const LOOKS: Readonly<Record<Level, { tone: Tone; headline: string; short: string }>> = {
@@ -19,6 +19,7 @@ export const LOOKS: Readonly<Record<Level, { tone: Tone; headline: string; short
   unknown: { tone: 'warn', headline: 'It is not known whether clients are served', short: 'Unknown' },
   risk: { tone: 'warn', headline: 'Clients are served, but at risk', short: 'At risk' },
   planned: { tone: 'plain', headline: 'Clients are served, during planned work', short: 'Planned' },
+  note: { tone: 'info', headline: 'Clients are served, with a note', short: 'Note' },
   fine: { tone: 'good', headline: 'All is well', short: 'Healthy' },
 };
 
@@ -88,6 +89,13 @@ const MEANINGS: Readonly<Record<string, readonly [Title, Link?]>> = {
   constraints: ['Constraints are not met', PLAN],
 };
 
+/** The titles of the notes that do not mean what a failure of their check means. */
+const NOTE_TITLES: Readonly<Partial<Record<string, string>>> = {
+  modes: 'A broker is cordoned, damped or in maintenance',
+  requests: 'A worker has had trouble with its store',
+  zones: 'The zones are uneven',
+};
+
 export interface Finding extends Check {
   readonly level: Level;
   readonly title: string;
@@ -105,8 +113,9 @@ export interface Verdict {
 /** @param resources - as last known. Those that are not exclusive need no quorum. */
 export function verdictOf(checks: readonly Check[], resources: readonly Named[] = []): Verdict {
   const needsNodes = resources.length === 0 || resources.some(({ exclusive }) => exclusive !== false);
-  const failed = [...checks, ...plannedChecks(checks)]
-    .filter(({ ok }) => !ok)
+  const failed = checks
+    .map((check) => asPlanned(check) ?? check)
+    .filter(({ ok, note }) => !ok || note)
     .map((check) =>
       findingOf(check.name === 'leader' && !needsNodes ? { ...check, severity: 'risk' } : check),
     );
@@ -132,7 +141,7 @@ export function withoutQuorumText(resources: readonly Named[]): string {
 }
 
 function findingOf(check: Check): Finding {
-  const { name, unknown, severity, shards } = check;
+  const { name, ok, unknown, severity, shards } = check;
   const detail = check.summary ?? check.detail;
   if (unknown && check.findings !== undefined)
     return {
@@ -144,11 +153,15 @@ function findingOf(check: Check): Finding {
     };
   if (unknown)
     return { ...check, detail, level: 'unknown', title: 'The state of the shards is unknown', view: NODES };
-  const [title = `The check “${words(name)}” fails`, view] = MEANINGS[name] ?? [];
+  const [meaning, view] = MEANINGS[name] ?? [];
+  const title =
+    (ok ? NOTE_TITLES[name] : undefined) ??
+    meaning ??
+    `The check “${words(name)}” ${ok ? 'has a note' : 'fails'}`;
   return {
     ...check,
     detail,
-    level: severity,
+    level: ok ? 'note' : severity,
     title: typeof title === 'string' ? title : title(shards ?? 0),
     view: check.view ?? (view === BROKERS || view === WORKERS ? brokerLink(check) : undefined) ?? view,
   };
@@ -163,19 +176,17 @@ function brokerLink({ findings = [], moreFindings }: Check): Link | undefined {
   return { text: `See ${id}`, href: `#/broker/${id}` };
 }
 
-/** Returns the passing checks that tell of planned work, as findings: a layout that waits for approval, a trial, and a deploy. */
-function plannedChecks(checks: readonly Check[]): Check[] {
-  return checks.flatMap((check): Check[] => {
-    const planned = { ...check, ok: false, severity: 'planned' } as const;
-    const [first, second] = check.findings ?? [];
-    if (first?.code === 'awaits_approval')
-      return [{ ...planned, name: 'approval', guide: 'rebalancing', command: 'evenkeel placement plan' }];
-    if (first?.code === 'release_untried') {
-      const hasFailed = check.findings?.some(({ fields }) => Number(fields['damped']) > 0) === true;
-      return [{ ...planned, name: 'trial', severity: hasFailed ? 'risk' : 'planned' }];
-    }
-    if (first?.code !== 'deploy') return [];
-    const service = { text: 'See the service', href: `#/resource/${String(first.fields['resource'])}` };
-    return [{ ...planned, view: second === undefined ? service : WORKERS }];
-  });
+/** Returns a note as a finding of its own if it tells of planned work: a layout that waits for approval, a trial, or a deploy. */
+function asPlanned(check: Check): Check | undefined {
+  const planned = { ...check, ok: false, severity: 'planned' } as const;
+  const [first, second] = check.findings ?? [];
+  if (first?.code === 'awaits_approval')
+    return { ...planned, name: 'approval', guide: 'rebalancing', command: 'evenkeel placement plan' };
+  if (first?.code === 'release_untried') {
+    const hasFailed = check.findings?.some(({ fields }) => Number(fields['damped']) > 0) === true;
+    return { ...planned, name: 'trial', severity: hasFailed ? 'risk' : 'planned' };
+  }
+  if (first?.code !== 'deploy') return undefined;
+  const service = { text: 'See the service', href: `#/resource/${String(first.fields['resource'])}` };
+  return { ...planned, view: second === undefined ? service : WORKERS };
 }

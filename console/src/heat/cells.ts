@@ -2,7 +2,7 @@ import type { ShareRole, ShareRow } from '../../../placement/layout/index.ts';
 import { hasDeparted, type Broker } from '../../../placement/model/index.ts';
 import { isGone, isWorker, modesOf } from '../brokers/state.ts';
 import { href } from '../data/route.ts';
-import { compareNames, numberText, shortName } from '../ui/text.ts';
+import { compareNames, counted, numberText, shortName, sum } from '../ui/text.ts';
 
 /** A broker in a heat map. */
 export interface Column {
@@ -48,6 +48,21 @@ export function columnsOf(
     })
     .filter(({ id, ...column }) => !(column.isGone && isWorker(rows.get(id)!) && rows.get(id)?.copies === 0))
     .sort((a, b) => compareNames(a.zone ?? '', b.zone ?? '') || compareNames(a.id, b.id));
+}
+
+/** Says how much lost brokers still have, if anything. Balance counts only the brokers that are there. */
+export function lostText(
+  { brokers: ids, total }: { readonly brokers: readonly string[]; readonly total: ShareRow },
+  brokers: readonly Broker[],
+  role: ShareRole = 'leaders',
+): string | undefined {
+  const lost = sum(
+    columnsOf(ids, brokers).map(({ index, isLost }) => (isLost ? (total.counts[index] ?? 0) : 0)),
+  );
+  if (lost === 0) return undefined;
+  return role === 'leaders'
+    ? counted(lost, 'shard has lost its leader', 'shards have lost their leaders')
+    : `${counted(lost, 'copy is', 'copies are')} on brokers that are gone`;
 }
 
 /** Returns `4`, `4–5`, or `any` for a broker that keeps what it has. */

@@ -1,11 +1,13 @@
 import type { JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { ShareRole } from '../../../placement/layout/index.ts';
+import type { AdminResult } from '../../../src/client/index.ts';
 import { useBrokers } from '../brokers/reads.ts';
 import { both, readOf, useQuery, type Read } from '../data/query.ts';
-import { Card, Loaded } from '../ui/parts.tsx';
+import { Loaded } from '../ui/loaded.tsx';
+import { Card } from '../ui/parts.tsx';
 import { counted, numberText } from '../ui/text.ts';
-import { columnsOf, countRow } from './cells.ts';
+import { columnsOf, countRow, lostText } from './cells.ts';
 import { COUNT_LEGEND, HeatTable, Legend } from './heat-table.tsx';
 import { NoResources } from './no-resources.tsx';
 import { useRowWindow } from './window.ts';
@@ -44,7 +46,7 @@ export function CountMap({ role, search }: Props): JSX.Element {
   const first = Math.max(loadedFrom, view.first);
   return (
     <Card
-      title={data ? summaryOf(data.outOfLevel, data.matches) : 'Resources'}
+      title={data ? summaryOf(data, lostText(data, brokers.data?.items ?? [], role)) : 'Resources'}
       aside={<Legend texts={COUNT_LEGEND} />}
     >
       <Loaded query={both(shares, brokers)}>
@@ -68,7 +70,11 @@ export function CountMap({ role, search }: Props): JSX.Element {
   );
 }
 
-function summaryOf(outOfLevel: number, resources: number): string {
-  if (outOfLevel === 0) return `${counted(resources, 'resource')}${resources === 0 ? '' : ', all balanced'}`;
-  return `${numberText(outOfLevel)} of ${counted(resources, 'resource')} unbalanced`;
+function summaryOf(
+  { outOfLevel, matches }: AdminResult<'placement.shares'>,
+  lost: string | undefined,
+): string {
+  const all = counted(matches, 'resource');
+  if (outOfLevel > 0) return `${numberText(outOfLevel)} of ${all} unbalanced${lost ? `, and ${lost}` : ''}`;
+  return matches === 0 ? all : `${all}${lost ? `: ${lost}` : ', all balanced'}`;
 }

@@ -2,11 +2,14 @@ import type { JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { Broker } from '../../../placement/model/index.ts';
 import { bytesText } from '../../../src/platform/text/byte-sizes.ts';
+import { keyHasText } from '../../../src/views/key-search.ts';
 import { LOADS, useBrokers, type Loads as Load } from '../brokers/reads.ts';
 import { isWorker, nounsOf } from '../brokers/state.ts';
 import { both, useQuery } from '../data/query.ts';
 import { href } from '../data/route.ts';
-import { Badge, BrokerLink, Card, Command, Empty, Loaded, ShardLink } from '../ui/parts.tsx';
+import { USUAL_TOLERANCE } from '../plan/measures.ts';
+import { Loaded } from '../ui/loaded.tsx';
+import { Badge, BrokerLink, Card, Command, Empty, ShardLink } from '../ui/parts.tsx';
 import { Table } from '../ui/table.tsx';
 import { compactText, compareNames, shortName, sum } from '../ui/text.ts';
 import { columnsOf, lookOf, type HeatRow } from './cells.ts';
@@ -14,8 +17,6 @@ import { HeatTable, Legend } from './heat-table.tsx';
 import { NoResources } from './no-resources.tsx';
 import { useRowWindow } from './window.ts';
 
-/** How far above its bound a broker is marked while the policy has no `loadTolerance`, in percent. */
-const USUAL_TOLERANCE = 10;
 /** Below this part of its bound, a broker is marked as idle. */
 const IDLE_RATIO = 0.5;
 /** An overloaded broker is at least this far above its fair share, even if a hot shard elsewhere raises its bound. */
@@ -137,7 +138,7 @@ function streamRows({ resources }: Load, search: string): HeatRow[] {
     return { resource, loads, total: sum(loads.values()), most: Math.max(...loads.values()) };
   });
   return streams
-    .filter(({ resource }) => resource.toLowerCase().includes(search.toLowerCase()))
+    .filter(({ resource }) => keyHasText(resource, search))
     .sort((a, b) => b.total - a.total || compareNames(a.resource, b.resource))
     .map(({ resource, loads, total, most }) => ({
       name: shortName(resource),

@@ -1,8 +1,10 @@
 import type { JSX } from 'preact';
 import type { AdminResult } from '../../../src/client/index.ts';
+import { eventText, shardRanges } from '../../../src/views/history-names.ts';
+import { href } from '../data/route.ts';
 import { BrokerLink, ResourceLink, Sentence, ShardLink } from '../ui/parts.tsx';
 import { Table, type Column } from '../ui/table.tsx';
-import { counted, timeText, words } from '../ui/text.ts';
+import { shortName, timeText } from '../ui/text.ts';
 
 export type HistoryEvent = AdminResult<'history.list'>['items'][number];
 
@@ -12,7 +14,7 @@ const COLUMNS: readonly Column<HistoryEvent>[] = [
     sortBy: ({ id }) => id,
     cell: ({ wallMs }) => <span class="muted">{timeText(wallMs)}</span>,
   },
-  { name: 'Event', sortBy: ({ event }) => event, cell: ({ event }) => <strong>{words(event)}</strong> },
+  { name: 'Event', sortBy: ({ event }) => event, cell: ({ event }) => <strong>{eventText(event)}</strong> },
   {
     name: 'Concerns',
     kind: 'name',
@@ -51,10 +53,21 @@ function Subject({ resource, shards, brokers }: HistoryEvent): JSX.Element {
   if (resource === null && brokers.length === 1) return <BrokerLink id={brokers[0]!} />;
   if (resource === null) return <>{brokers.join(', ') || '–'}</>;
   if (shards.length === 1) return <ShardLink shard={`${resource}/${shards[0]}`} />;
+  const link = (number: number): JSX.Element => (
+    <a href={href(`shard/${resource}/${number}`)} aria-label={`${shortName(resource)}/${number}`}>
+      {number}
+    </a>
+  );
   return (
     <p>
       <ResourceLink resource={resource} />
-      {shards.length > 0 && `, ${counted(shards.length, 'shard')}`}
+      {shardRanges(shards).map(({ from, to }, i) => (
+        <span key={from}>
+          {i === 0 ? ', shards ' : ', '}
+          {link(from)}
+          {to > from && <>–{link(to)}</>}
+        </span>
+      ))}
     </p>
   );
 }

@@ -1,5 +1,6 @@
 import type { AdminResult } from '../../../src/client/index.ts';
-import { compareNames, shortName, timeText, words } from '../ui/text.ts';
+import { eventText } from '../../../src/views/history-names.ts';
+import { compareNames, shortName, timeText } from '../ui/text.ts';
 import type { HistoryEvent } from './event-list.tsx';
 
 /** Pauses up to about this long are drawn to scale, and longer ones by their logarithm. */
@@ -125,5 +126,5 @@ function textOf({ wallMs, event, resource, shards, brokers, detail }: HistoryEve
     resource === null
       ? brokers.join(', ')
       : shortName(resource) + (shards.length === 1 ? `/${shards[0]}` : '');
-  return [timeText(wallMs), words(event), subject, detail].filter(Boolean).join(' · ');
+  return [timeText(wallMs), eventText(event), subject, detail].filter(Boolean).join(' · ');
 }

@@ -13,7 +13,9 @@ import { isLimited, mayOperate, session } from '../data/session.ts';
 import { useStore } from '../data/store.ts';
 import { LatestEvents } from '../history/latest-events.tsx';
 import { SomeShards } from '../shards/some-shards.tsx';
-import { Card, Command, Empty, Facts, Figure, Loaded, Page, ResourceLink, Sentence } from '../ui/parts.tsx';
+import { Loaded } from '../ui/loaded.tsx';
+import { Card, Command, Empty, Facts, Figure, Page, ResourceLink, Sentence } from '../ui/parts.tsx';
+import { RoleNote } from '../ui/role-note.tsx';
 import { Table } from '../ui/table.tsx';
 import { capitalized, commandLine, compactText, counted, numberText, shortName } from '../ui/text.ts';
 
@@ -42,6 +44,7 @@ export function Broker({ subject: id }: Route): JSX.Element {
       <Loaded query={query}>
         {({ broker, nowMs }) => (
           <>
+            <RoleNote acts="drain or cordon it, or begin its maintenance" />
             <Figures broker={broker} nowMs={nowMs} loads={levels?.load} />
             <div class="halves">
               <Led broker={broker} levels={levels} />

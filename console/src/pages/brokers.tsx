@@ -8,7 +8,9 @@ import { both, useQuery } from '../data/query.ts';
 import { replaceSettings, type Route } from '../data/route.ts';
 import { mayOperate, session } from '../data/session.ts';
 import { useStore } from '../data/store.ts';
-import { Card, Command, Empty, Loaded, Page, Search } from '../ui/parts.tsx';
+import { Loaded } from '../ui/loaded.tsx';
+import { Card, Command, Empty, Page, Search } from '../ui/parts.tsx';
+import { RoleNote } from '../ui/role-note.tsx';
 import { Table, type Column } from '../ui/table.tsx';
 import { capitalized, counted, hasText } from '../ui/text.ts';
 
@@ -34,6 +36,7 @@ export function Brokers({ query }: Route): JSX.Element {
         <Search label={`Filter ${fleet.many}`} value={search} onSearch={(q) => replaceSettings({ q })} />
       }
     >
+      <RoleNote acts={`drain or cordon a ${fleet.one}, or begin its maintenance`} />
       <Loaded query={both(brokers, shares)}>
         {([{ items, nowMs }, [leaders, copies]]) => {
           const found = items.filter((broker) => hasText(searchTexts(broker), search)).sort(troubledFirst);

@@ -3,7 +3,8 @@ import { useEffect, useState } from 'preact/hooks';
 import type { Query } from '../data/query.ts';
 import type { Route } from '../data/route.ts';
 import { asCallError } from '../data/rpc.ts';
-import { Empty, Loaded, Page } from '../ui/parts.tsx';
+import { Loaded } from '../ui/loaded.tsx';
+import { Empty, Page } from '../ui/parts.tsx';
 import type { RenderedGuide } from './guide-html.ts';
 
 /** Shows a guide of the manual. The guides are built into the console, so they match the node and need no network. */

@@ -1,11 +1,12 @@
 import type { JSX } from 'preact';
 import { both, readOf, useQuery, type Read } from '../data/query.ts';
 import { href, hrefWith, replaceSettings, type Route } from '../data/route.ts';
-import { EventList, type HistoryEvent } from '../history/event-list.tsx';
+import { EventList } from '../history/event-list.tsx';
 import { Lanes } from '../history/lanes.tsx';
 import { timeLineOf } from '../history/time-line.ts';
-import { Card, Choice, Empty, Loaded, Page, Search } from '../ui/parts.tsx';
-import { counted, hasText, shortName, timeText, words } from '../ui/text.ts';
+import { Loaded } from '../ui/loaded.tsx';
+import { Card, Choice, Empty, Page, Search } from '../ui/parts.tsx';
+import { counted, shortName, timeText } from '../ui/text.ts';
 
 const PAGE_EVENTS = 500;
 const SPANS = new Map([
@@ -20,6 +21,7 @@ function eventsRead({
   resource,
   before,
   within = '',
+  q = '',
 }: Partial<Record<string, string>>): Read<'history.list'> {
   const withinMs = SPANS.get(within);
   return readOf('history.list', {
@@ -27,6 +29,7 @@ function eventsRead({
     ...(shard && { shard }),
     ...(resource && { resource }),
     ...(before && { before: Number(before) }),
+    ...(q.trim() && { search: q.trim() }),
     ...(withinMs && { withinMs }),
     limit: PAGE_EVENTS,
   });
@@ -60,7 +63,11 @@ export function History({ query }: Route): JSX.Element {
       }
       aside={
         <>
-          <Search label="Filter events" value={q} onSearch={(text) => replaceSettings({ q: text })} />
+          <Search
+            label="Filter events"
+            value={q}
+            onSearch={(text) => replaceSettings({ q: text, before: null })}
+          />
           <Choice label="How far back" options={options} />
         </>
       }
@@ -68,8 +75,12 @@ export function History({ query }: Route): JSX.Element {
       <Loaded query={both(history, elections)}>
         {([{ items, next, completeFrom }, elected]) =>
           items.length === 0 ? (
-            <Empty title="Nothing has happened in this time">
-              {within === '' ? 'Moves and events appear here as they happen.' : 'Choose a longer time above.'}
+            <Empty title={q.trim() === '' ? 'Nothing has happened in this time' : 'No event matches'}>
+              {within !== ''
+                ? 'Choose a longer time above.'
+                : q.trim() === ''
+                  ? 'Moves and events appear here as they happen.'
+                  : 'The filter has searched all events that the cluster keeps.'}
             </Empty>
           ) : (
             <>
@@ -87,30 +98,15 @@ export function History({ query }: Route): JSX.Element {
               >
                 <Lanes line={timeLineOf(items, elected)} />
               </Card>
-              <Matching events={items} search={q} />
+              <Card
+                title={`${counted(items.length, 'event')}${next === null && !before ? '' : ' on this page'}`}
+              >
+                <EventList events={items} />
+              </Card>
             </>
           )
         }
       </Loaded>
     </Page>
-  );
-}
-
-function Matching({
-  events,
-  search,
-}: {
-  readonly events: readonly HistoryEvent[];
-  readonly search: string;
-}): JSX.Element {
-  const found = events.filter(({ event, resource, shards, brokers, detail, because, by }) => {
-    const subjects = [resource ?? '', ...shards.map((number) => `${resource}/${number}`), ...brokers];
-    return hasText([words(event), ...subjects, detail, because ?? '', by ?? ''], search);
-  });
-  const all = counted(events.length, 'event');
-  return (
-    <Card title={found.length === events.length ? all : `${found.length} of ${all}`}>
-      {found.length === 0 ? <Empty title="No event on this page matches" /> : <EventList events={found} />}
-    </Card>
   );
 }

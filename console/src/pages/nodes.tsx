@@ -1,7 +1,11 @@
 import type { JSX } from 'preact';
+import { useContext } from 'preact/hooks';
 import type { AdminResult } from '../../../src/client/index.ts';
+import type { Fact } from '../../../src/health/facts.ts';
 import { readOf, useQuery } from '../data/query.ts';
-import { Badge, Card, Command, Loaded, Page } from '../ui/parts.tsx';
+import { Health } from '../health/health.ts';
+import { Loaded } from '../ui/loaded.tsx';
+import { Badge, Card, Command, Page, Sentence } from '../ui/parts.tsx';
 import { Table, type Column } from '../ui/table.tsx';
 import { numberText, type Tone } from '../ui/text.ts';
 
@@ -41,7 +45,28 @@ export function Nodes(): JSX.Element {
       aside={<Command line="evenkeel cluster status" />}
     >
       <Quorum />
+      <Differences />
     </Page>
+  );
+}
+
+/** The settings that are not the same on all nodes. */
+function Differences(): JSX.Element | null {
+  const check = useContext(Health).data?.checks.find(({ name }) => name === 'configuration');
+  if (check?.findings === undefined) return null;
+  const names = { setting: 'Setting', member: 'Node', value: 'Its value', usual: 'The usual value' };
+  return (
+    <Card title="Settings that differ">
+      <Table
+        label="List of settings that differ"
+        rows={check.findings}
+        columns={Object.entries(names).map(([field, name]): Column<Fact> => ({
+          name,
+          kind: 'text',
+          cell: ({ fields }) => <Sentence text={String(fields[field])} />,
+        }))}
+      />
+    </Card>
   );
 }
 

@@ -14,7 +14,8 @@ import { columnsOf, countRow } from '../heat/cells.ts';
 import { COUNT_LEGEND, HeatTable, Legend } from '../heat/heat-table.tsx';
 import { NoResources } from '../heat/no-resources.tsx';
 import { PLACEMENT_STATUS, Progress } from '../plan/progress.tsx';
-import { Card, Loaded, Page } from '../ui/parts.tsx';
+import { Loaded } from '../ui/loaded.tsx';
+import { Card, Page } from '../ui/parts.tsx';
 import { shortName } from '../ui/text.ts';
 import { Quorum } from './nodes.tsx';
 

@@ -17,7 +17,9 @@ import { PriceCards } from '../plan/price.tsx';
 import { PLACEMENT_STATUS, Progress } from '../plan/progress.tsx';
 import { sidesOf } from '../plan/sides.ts';
 import { Confirm, type Action } from '../ui/confirm.tsx';
-import { Card, Empty, Loaded, Loading, Page } from '../ui/parts.tsx';
+import { Loaded } from '../ui/loaded.tsx';
+import { Card, Empty, Loading, Page } from '../ui/parts.tsx';
+import { RoleNote } from '../ui/role-note.tsx';
 import { timeText } from '../ui/text.ts';
 import { Simulated } from '../what-if/simulated.tsx';
 
@@ -50,6 +52,7 @@ export function Plan(): JSX.Element {
         </button>
       ))}
     >
+      <RoleNote acts="approve, discard or pause moves" />
       <Loaded query={both(plan, status)}>
         {([found, progress]) => (
           <>
@@ -132,18 +135,19 @@ function Outlook({ plan, isBehind }: { readonly plan: Planned; readonly isBehind
 /** Adds the sizes to both sides, and the loads if the plan levels them. Such plans leave the counts as they are. */
 function Measured({ plan, sides }: { readonly plan: Planned; readonly sides: Sides }): JSX.Element {
   const { bytesTotal = {}, bytesAfterMoves = bytesTotal } = plan.levels;
+  const tolerance = useQuery(...POLICY).data?.policy.sizeTolerance ?? null;
   const { before, after, more } = sides;
   const sized = {
     more,
-    before: { ...before, size: sizeMeasure(before.brokers, Object.entries(bytesTotal)) },
-    after: { ...after, size: sizeMeasure(after.brokers, Object.entries(bytesAfterMoves)) },
+    before: { ...before, size: sizeMeasure(before.brokers, Object.entries(bytesTotal), tolerance) },
+    after: { ...after, size: sizeMeasure(after.brokers, Object.entries(bytesAfterMoves), tolerance) },
   };
   const levelsLoad = plan.layout?.load !== undefined || plan.moves.some(({ reason }) => reason === 'load');
   return levelsLoad ? <WithLoads plan={plan} sides={sized} /> : <Comparison {...sized} />;
 }
 
 function WithLoads({ plan, sides }: { readonly plan: Planned; readonly sides: Sides }): JSX.Element {
-  const now = useQuery(...LOADS).data?.load?.brokers;
+  const { brokers: now, tolerance = null } = useQuery(...LOADS).data?.load ?? {};
   const moving = useQuery('shard.list', { moving: true }).data?.items;
   const then = now && moving && loadsAfter(now, plan.moves, moving);
   const { before, after, more } = sides;
@@ -151,8 +155,8 @@ function WithLoads({ plan, sides }: { readonly plan: Planned; readonly sides: Si
   return (
     <Comparison
       more={more}
-      before={{ ...before, load: loadMeasure(before.brokers, now) }}
-      after={{ ...after, load: loadMeasure(after.brokers, then) }}
+      before={{ ...before, load: loadMeasure(before.brokers, now, tolerance) }}
+      after={{ ...after, load: loadMeasure(after.brokers, then, tolerance) }}
     />
   );
 }

@@ -11,7 +11,8 @@ import { isService, kindOf, resourceStateOf, type Replication } from '../resourc
 import { KeyOwner } from '../search/key-owner.tsx';
 import { ParkedShards } from '../shards/parked.tsx';
 import { SomeShards } from '../shards/some-shards.tsx';
-import { Card, Command, Figure, Loaded, Page, Search } from '../ui/parts.tsx';
+import { Loaded } from '../ui/loaded.tsx';
+import { Card, Command, Figure, Page, Search } from '../ui/parts.tsx';
 import { commandLine, numberText, shortName, splitResource } from '../ui/text.ts';
 
 /** One stream, cache or service: whether it is served, who serves it, and how it is set up. */

@@ -6,10 +6,11 @@ import { both, readOf, useQuery } from '../data/query.ts';
 import { replaceSettings, type Route } from '../data/route.ts';
 import { NoResources } from '../heat/no-resources.tsx';
 import { RESOURCES } from '../resources/reads.ts';
-import { keyOf, kindOf, resourceStateOf } from '../resources/state.ts';
-import { Badge, Card, Loaded, Page, ResourceLink, Search, Sentence } from '../ui/parts.tsx';
+import { isFound, keyOf, kindOf, resourceStateOf } from '../resources/state.ts';
+import { Loaded } from '../ui/loaded.tsx';
+import { Badge, Card, Page, ResourceLink, Search, Sentence } from '../ui/parts.tsx';
 import { Table, type Column } from '../ui/table.tsx';
-import { compareNames, counted, HARM, hasText, numberText } from '../ui/text.ts';
+import { compareNames, counted, HARM, numberText } from '../ui/text.ts';
 
 const REPLICATION = readOf('placement.replication', { omitLeaders: true });
 export const RESOURCES_READS = [RESOURCES, REPLICATION, BROKERS];
@@ -64,7 +65,7 @@ export function Resources({ query }: Route): JSX.Element {
         {([{ items }, replication]) => {
           const states = new Map(replication.items.map((row) => [row.resource, row]));
           const rows = items
-            .filter((row) => hasText([row.name, kindOf(row), ...labelTexts(row.labels)], search))
+            .filter((row) => isFound(row, search))
             .map((row): Row => ({
               ...row,
               seen: resourceStateOf(states.get(keyOf(row))),

@@ -8,9 +8,10 @@ import { RESOURCES } from '../resources/reads.ts';
 import { keyOf, kindOf } from '../resources/state.ts';
 import { find, type Found } from '../search/find.ts';
 import { KeyOwner } from '../search/key-owner.tsx';
-import { Card, Empty, Loaded, Page, ResourceLink, ShardLink } from '../ui/parts.tsx';
+import { Loaded } from '../ui/loaded.tsx';
+import { Card, Empty, Page, ResourceLink, ShardLink } from '../ui/parts.tsx';
 import { Table } from '../ui/table.tsx';
-import { capitalized, counted } from '../ui/text.ts';
+import { capitalized, counted, shortName } from '../ui/text.ts';
 
 const PAGE_ROWS = 20;
 
@@ -36,8 +37,17 @@ export function SearchResults({ query }: Route): JSX.Element {
 }
 
 function Results({ found, nowMs }: { readonly found: Found; readonly nowMs: number | null }): JSX.Element {
-  const { brokers, resources, shards, keys } = found;
-  if (Object.values(found).every(({ length }) => length === 0)) return <Empty title="Nothing is found" />;
+  const { brokers, resources, shards, tooSmall, keys } = found;
+  if ([brokers, resources, shards, keys].every(({ length }) => length === 0))
+    return (
+      <Empty title="Nothing matches">
+        {tooSmall.length === 0
+          ? 'To find the owner of a key, put the name of its resource first.'
+          : tooSmall
+              .map((row) => `${shortName(keyOf(row))} has only the shards 0 to ${row.shards - 1}.`)
+              .join(' ')}
+      </Empty>
+    );
   const { one, many } = nounsOf(brokers);
   return (
     <>
@@ -46,7 +56,7 @@ function Results({ found, nowMs }: { readonly found: Found; readonly nowMs: numb
           <ul class="body notes">
             {keys.map(({ resource, key }) => (
               <li key={`${resource} ${key}`}>
-                <code>{key}</code> of <ResourceLink resource={resource} /> is{' '}
+                The key <code>{key}</code> of <ResourceLink resource={resource} /> is{' '}
                 <KeyOwner resource={resource} text={key} />
               </li>
             ))}

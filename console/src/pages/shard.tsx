@@ -13,14 +13,15 @@ import { ShardCatchUps } from '../plan/catch-ups.tsx';
 import { MoveList } from '../plan/moves.tsx';
 import { ParkedShards } from '../shards/parked.tsx';
 import { shardStateOf } from '../shards/state.ts';
+import { Loaded } from '../ui/loaded.tsx';
 import {
+  Advice,
   Badge,
   BrokerLink,
   Card,
   Command,
   Empty,
   Figure,
-  Loaded,
   Page,
   ResourceLink,
   Sentence,
@@ -51,19 +52,22 @@ export function Shard({ subject: shard }: Route): JSX.Element {
       <Loaded query={query}>
         {(found) => (
           <>
-            {found.assignment && <Place row={found.assignment} found={found} />}
+            {found.assignment ? (
+              <Place row={found.assignment} found={found} />
+            ) : (
+              <p class="notice bad">It is not placed yet, so nobody serves it.</p>
+            )}
             {found.assignment && <ParkedShards rows={[found.assignment]} />}
             <Card title="Why it is here">
               <ul class="body notes">
                 {[...found.place, ...found.waiting.map(({ detail }) => `It waits: ${detail}`)].map((line) => (
                   <li key={line}>
-                    <Sentence text={line} />
+                    <Advice text={line} />
                   </li>
                 ))}
-                {found.assignment === null && <li>It is not placed yet.</li>}
-                {found.decision && (
+                {found.decision && !found.place.join().includes(found.decision.detail) && (
                   <li>
-                    Last decision: <Sentence text={found.decision.detail} />
+                    The last change, of its leader or of a copy: <Sentence text={found.decision.detail} />
                   </li>
                 )}
               </ul>

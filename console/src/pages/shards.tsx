@@ -4,7 +4,8 @@ import { href, hrefWith, replaceSettings, type Route } from '../data/route.ts';
 import { session } from '../data/session.ts';
 import { useStore } from '../data/store.ts';
 import { ShardTable, shardsRead, type ShardFilter } from '../shards/shard-table.tsx';
-import { Card, Choice, Empty, Loaded, Page, Search } from '../ui/parts.tsx';
+import { Loaded } from '../ui/loaded.tsx';
+import { Card, Choice, Empty, Page, Search } from '../ui/parts.tsx';
 import { counted, shortName } from '../ui/text.ts';
 
 const PAGE_ROWS = 100;

@@ -6,7 +6,8 @@ import { hrefWith, type Route } from '../data/route.ts';
 import { session } from '../data/session.ts';
 import { useStore } from '../data/store.ts';
 import { POLICY } from '../plan/policy.tsx';
-import { Card, Command, Empty, Loaded, Page } from '../ui/parts.tsx';
+import { Loaded } from '../ui/loaded.tsx';
+import { Card, Command, Empty, Page } from '../ui/parts.tsx';
 import { commandLine } from '../ui/text.ts';
 import { ChangeForm } from '../what-if/change-form.tsx';
 import { atOnce, readChanges } from '../what-if/changes.ts';
@@ -59,21 +60,30 @@ function Trial({ sources, brokers, policy }: Props): JSX.Element {
               {changes.map(({ source, text, events: own }, i) => (
                 <li key={`${i} ${source}`} class="chip">
                   {own.length === 0 ? `${text} (has no effect)` : text}
-                  <a href={hrefWith({ change: sources.toSpliced(i, 1) })} aria-label={`Remove: ${text}`}>
+                  <a
+                    href={hrefWith({ change: sources.toSpliced(i, 1) })}
+                    aria-label={`Remove: ${text}`}
+                    onClick={focusForm}
+                  >
                     ×
                   </a>
                 </li>
               ))}
             </ul>
             <span class="muted">
-              All happen at once
-              {waitsForOperator && ', and no move waits for approval or a pause'}.
+              They happen in this order, with no time in between.
+              {policy.approval !== 'none' && ' The moves are shown as if they were approved.'}
+              {policy.paused && ' Placement is paused, and is shown as if it were resumed.'}
             </span>
           </footer>
         )}
       </Card>
       {tried.length > 0 ? (
         <Simulated events={events} />
+      ) : changes.length > 0 ? (
+        <Empty title="Nothing would change">
+          None of these changes has an effect on the cluster as it is.
+        </Empty>
       ) : (
         <Empty title="Choose a change above">
           What does a new broker take over? Does every shard outlive a zone?
@@ -81,6 +91,11 @@ function Trial({ sources, brokers, policy }: Props): JSX.Element {
       )}
     </>
   );
+}
+
+/** The link that removes a change goes away with it, and the focus must not. */
+function focusForm(): void {
+  document.getElementById('change')?.focus();
 }
 
 function Save({ events }: { readonly events: readonly object[] }): JSX.Element {

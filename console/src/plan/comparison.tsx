@@ -24,9 +24,6 @@ export interface Side {
   readonly size?: Measure | undefined;
 }
 
-/** An amount is marked if it is this far from its bound. */
-const MARKED_PART = 0.1;
-
 export interface Sides {
   readonly before: Side;
   readonly after: Side;
@@ -86,7 +83,11 @@ function Half(props: {
   );
 }
 
-function measureRow(name: string, { amounts, bounds }: Measure, format: (amount: number) => string): HeatRow {
+function measureRow(
+  name: string,
+  { amounts, bounds, tolerance }: Measure,
+  format: (amount: number) => string,
+): HeatRow {
   return {
     name,
     summary: '',
@@ -96,7 +97,7 @@ function measureRow(name: string, { amounts, bounds }: Measure, format: (amount:
       if (isGone || bound === 0)
         return { text, look: isGone ? 'gone' : 'zero', description: `${id} has ${text}` };
       const above = (amounts[index] ?? 0) / bound - 1;
-      const look = Math.abs(above) > MARKED_PART ? lookOf(above, 1) : 'level';
+      const look = 100 * Math.abs(above) > tolerance ? lookOf(above, 1) : 'level';
       return { text, look, description: `${id} has ${text}, and its share is ${format(bound)}` };
     },
   };

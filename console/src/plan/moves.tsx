@@ -124,7 +124,7 @@ export function MoveList({ moves }: { readonly moves: readonly Move[] }): JSX.El
 function State({ state }: Pick<PlannedMove, 'state'>): JSX.Element {
   if (state === 'in_flight' || state === 'starts') return <Badge tone="info">{words(state)}</Badge>;
   return (
-    <span title={WAITS[state]}>
+    <span title={WAITS[state].replaceAll('`', '')}>
       {state === 'slot' ? <Badge tone="plain">queued</Badge> : <Badge tone="warn">{words(state)}</Badge>}
     </span>
   );

@@ -2,7 +2,8 @@ import type { JSX } from 'preact';
 import { policyFields, shownPolicy, type Policy } from '../../../placement/model/policy.ts';
 import { durationText } from '../../../src/views/duration.ts';
 import { readOf, useQuery } from '../data/query.ts';
-import { Card, Command, Loaded, Prose } from '../ui/parts.tsx';
+import { Loaded } from '../ui/loaded.tsx';
+import { Card, Command, Prose } from '../ui/parts.tsx';
 import { Table } from '../ui/table.tsx';
 
 export const POLICY = readOf('placement.policy.get', {});

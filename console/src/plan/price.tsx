@@ -23,7 +23,7 @@ const GAINS: Readonly<Record<keyof Evenness, string>> = {
 
 /** The copies of a layout by cause, and what the optional ones buy. */
 export function PriceCards({
-  layout: { price, gain, deferred },
+  layout: { id, price, gain, deferred },
 }: {
   readonly layout: LayoutHeader;
 }): JSX.Element | null {
@@ -42,9 +42,10 @@ export function PriceCards({
   );
   const format = (key: keyof Evenness, amount = 0): string =>
     (key === 'fullestBytes' ? bytesText : numberText)(amount);
+  const dated = <span class="muted">As it was when layout {id} was made</span>;
   return (
     <div class="halves">
-      <Card title="The price of the layout">
+      <Card title="The price of the layout" aside={dated}>
         <Table
           label="Copies by cause"
           rows={costs}
@@ -60,7 +61,7 @@ export function PriceCards({
         />
       </Card>
       {gains.length > 0 && (
-        <Card title="What the optional moves buy">
+        <Card title="What the optional moves buy" aside={dated}>
           <Table
             label="The cluster without and with the optional moves"
             rows={gains}

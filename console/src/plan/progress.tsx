@@ -8,7 +8,7 @@ import { deployText } from '../../../src/views/deploys.ts';
 import { postponementText } from '../../../src/views/postponement.ts';
 import { durationText } from '../../../src/views/duration.ts';
 import { readOf } from '../data/query.ts';
-import { Badge, Empty, Sentence } from '../ui/parts.tsx';
+import { Advice, Badge, Empty } from '../ui/parts.tsx';
 import { counted, numberText } from '../ui/text.ts';
 
 export const PLACEMENT_STATUS = readOf('placement.status', {});
@@ -31,11 +31,18 @@ export function Progress({ status }: { readonly status: Status }): JSX.Element {
       </p>
       {leaderMoves.total > 0 && <Bar label="Leader moves" {...leaderMoves} />}
       {copies.total > 0 && <Bar label="Copies" {...copies} />}
-      {status.bytes && <Bar label="Data" {...status.bytes} format={bytesText} />}
+      {status.bytes && (
+        <>
+          <Bar label="Data" {...status.bytes} format={bytesText} />
+          <small>
+            The total is by the sizes when the layout was made. A shard that has grown since takes more.
+          </small>
+        </>
+      )}
       <ul class="notes">
         {notesOf(status).map((note) => (
           <li key={note}>
-            <Sentence text={note.replace('<layout>', String(layout.id))} />
+            <Advice text={note.replace('<layout>', String(layout.id))} />
           </li>
         ))}
       </ul>
@@ -97,7 +104,7 @@ function notesOf({
     ...(level && waiting.length === 0 ? ['Every shard is where the layout wants it.'] : []),
     ...(layout?.load
       ? [
-          `It takes the busiest broker from ${layout.load.before.toFixed(2)} to ${layout.load.after.toFixed(2)} times its bound of load.`,
+          `By the loads when it was made, it takes the busiest broker from ${layout.load.before.toFixed(2)} to ${layout.load.after.toFixed(2)} times its bound of load.`,
         ]
       : []),
     ...(movesInFlight > 0 ? [`${counted(movesInFlight, 'move')} in flight, ${timeLeft}.`] : []),

@@ -5,7 +5,8 @@ import { useBrokers, useLoads } from '../brokers/reads.ts';
 import { isGone, servicesOf, troubledFirst, type BrokerItem } from '../brokers/state.ts';
 import { both, useQuery } from '../data/query.ts';
 import { href } from '../data/route.ts';
-import { Card, Empty, Loaded } from '../ui/parts.tsx';
+import { Loaded } from '../ui/loaded.tsx';
+import { Card, Empty } from '../ui/parts.tsx';
 import { Table, type Column } from '../ui/table.tsx';
 import { compactText, counted } from '../ui/text.ts';
 import { DeployCard } from './deploy.tsx';
@@ -30,8 +31,9 @@ export function Members({ resource: row }: { readonly resource: Resource }): JSX
   return (
     <Loaded query={both(useBrokers(), shares)}>
       {([{ items, nowMs }, [leaders, copies]]) => {
-        const [led = leaders.total] = leaders.items;
-        const [held = copies.total] = copies.items;
+        const [[led], [held]] = [leaders.items, copies.items];
+        // The resource has just been deleted, which the page says with its next read.
+        if (led === undefined || held === undefined) return null;
         const holding = new Set(copies.brokers.filter((_, i) => held.counts[i] || held.ceilings[i]));
         const members = items
           .filter(

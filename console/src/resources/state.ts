@@ -1,8 +1,9 @@
 import type { Resource } from '../../../placement/model/index.ts';
 import { hasWorkerLabel } from '../../../placement/model/broker/workers.ts';
 import type { AdminResult } from '../../../src/client/index.ts';
-import { servicesOf, type BrokerItem } from '../brokers/state.ts';
-import { counted, type Tone } from '../ui/text.ts';
+import { keyHasText } from '../../../src/views/key-search.ts';
+import { labelTexts, servicesOf, type BrokerItem } from '../brokers/state.ts';
+import { counted, hasText, type Tone } from '../ui/text.ts';
 
 export type Replication = AdminResult<'placement.replication'>['items'][number];
 
@@ -18,6 +19,12 @@ export function isService({ constraints }: Resource): boolean {
 /** Returns `stream`, `cache` or `service`, as in `non-exclusive service`. */
 export function kindOf(resource: Resource): string {
   return `${resource.exclusive === false ? 'non-exclusive ' : ''}${isService(resource) ? 'service' : resource.kind}`;
+}
+
+/** Whether a search finds the resource: by its key, by a label, or as a service. */
+export function isFound(resource: Resource, typed: string): boolean {
+  const words = [...(isService(resource) ? ['service'] : []), ...labelTexts(resource.labels)];
+  return keyHasText(keyOf(resource), typed.trim()) || hasText(words, typed);
 }
 
 /** Returns the workers of a service, including those that are gone. */
@@ -40,6 +47,7 @@ export function resourceStateOf(row: Replication | undefined): {
     handing_over: moving,
   } = row.conditions;
   if (unwanted > 0) return { text: 'scaled to zero', tone: 'plain' };
+  if (unserved > 0 && row.copiesHeld === 0) return { text: 'not placed yet', tone: 'bad' };
   if (unserved > 0) return { text: `${counted(unserved, 'shard')} not served`, tone: 'bad' };
   if (refusing > 0)
     return { text: `${counted(refusing, 'shard refuses', 'shards refuse')} appends`, tone: 'bad' };

@@ -1,7 +1,8 @@
 import type { JSX } from 'preact';
 import { useQuery } from '../data/query.ts';
 import { href } from '../data/route.ts';
-import { Card, Empty, Loaded } from '../ui/parts.tsx';
+import { Loaded } from '../ui/loaded.tsx';
+import { Card, Empty } from '../ui/parts.tsx';
 import { ShardTable, shardsRead, type ShardFilter } from './shard-table.tsx';
 
 const READ_ROWS = 200;

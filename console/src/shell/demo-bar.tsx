@@ -4,6 +4,7 @@ import { useBrokers } from '../brokers/reads.ts';
 import { isGone, isSilent } from '../brokers/state.ts';
 import { asCallError } from '../data/rpc.ts';
 import { post } from '../data/session.ts';
+import { ignoreSecondClick } from '../ui/clicks.ts';
 import { outcome } from '../ui/confirm.tsx';
 
 /** Whether `evenkeel dev` has started the node that serves this page. */
@@ -30,7 +31,7 @@ export function DemoBar(): JSX.Element {
     ...missing.map(({ id }) => ({ text: `Start ${id}`, request: { action: 'start', broker: id } })),
   ];
   return (
-    <section class="demo row" aria-label="Demo">
+    <section class="demo row" aria-label="Demo" onClickCapture={ignoreSecondClick}>
       <span>This is a demo. Try it:</span>
       {buttons.map(({ text, request }) => (
         <button key={text} type="button" disabled={isBusy} onClick={() => ask(request)}>

@@ -1,4 +1,5 @@
 import type { JSX } from 'preact';
+import { useEffect, useRef } from 'preact/hooks';
 import { connect, session } from '../data/session.ts';
 import { useStore } from '../data/store.ts';
 import icon from '../icon.svg';
@@ -11,6 +12,9 @@ const NO_ANSWER =
 /** What the page shows until a node has let it in. */
 export function Entrance(): JSX.Element {
   const { link, isStarting, refusal, isTokenOptional } = useStore(session);
+  const field = useRef<HTMLInputElement>(null);
+  // A browser follows `autofocus` only once, and the form comes back after each refusal.
+  useEffect(() => field.current?.focus(), [link, refusal]);
   const signIn = (event: Event & { readonly currentTarget: HTMLFormElement }): void => {
     event.preventDefault();
     connect((new FormData(event.currentTarget).get('token') as string).trim().replace(/^Bearer +/i, ''));
@@ -36,7 +40,7 @@ export function Entrance(): JSX.Element {
           )}
           <div>
             <label for="token">Token</label>
-            <input id="token" name="token" type="password" autocomplete="off" required autofocus />
+            <input ref={field} id="token" name="token" type="password" autocomplete="off" required />
           </div>
           <button type="submit" class="primary">
             Sign in

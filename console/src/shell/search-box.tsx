@@ -1,8 +1,9 @@
 import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { openView, replaceSettings, type Route } from '../data/route.ts';
+import { bestAnswer } from '../search/answer.ts';
 
-/** Finds brokers, resources, shards and keys from every view. The key `/` leads here, and Enter opens the first result. */
+/** Finds brokers, resources, shards and keys from every view. The key `/` leads here, and Enter opens the best answer. */
 export function SearchBox({ at }: { readonly at: Route }): JSX.Element {
   const input = useRef<HTMLInputElement>(null);
   useEffect(() => {
@@ -15,12 +16,16 @@ export function SearchBox({ at }: { readonly at: Route }): JSX.Element {
     return () => removeEventListener('keydown', focus);
   }, []);
   const isOpen = at.page === 'search';
-  const openFirst = (event: Event): void => {
+  const openAnswer = (event: Event): void => {
     event.preventDefault();
-    if (isOpen) document.querySelector<HTMLElement>('main .card a[href]')?.click();
+    const text = input.current?.value ?? '';
+    bestAnswer(text).then((address) => {
+      // The user may have typed on, or left, while the node answered.
+      if (address !== null && input.current?.value === text) location.assign(address);
+    }, reportError);
   };
   return (
-    <form role="search" onSubmit={openFirst}>
+    <form role="search" onSubmit={openAnswer}>
       <input
         ref={input}
         type="search"

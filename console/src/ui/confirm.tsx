@@ -3,11 +3,14 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { asCallError } from '../data/rpc.ts';
 import { session } from '../data/session.ts';
 import { Store, useStore } from '../data/store.ts';
-import { Command } from './parts.tsx';
+import { Command, Sentence } from './parts.tsx';
 import { commandLine } from './text.ts';
 
 /** What the last action did. The shell shows it for a moment. */
 export const outcome = new Store<{ readonly text: string } | null>(null);
+
+/** A field that names this form confirms its dialog on Enter. */
+export const CONFIRM_FORM = 'confirm';
 
 /** The write may have reached the log before these. */
 const UNCERTAIN = new Set(['disconnected', 'outcome_unknown', 'deadline_exceeded', 'internal']);
@@ -25,17 +28,20 @@ export interface Action {
 interface Props {
   readonly action: Action;
   readonly onClose: () => void;
+  /** Why the action can no longer be taken as it was offered. */
+  readonly obstacle?: string | undefined;
   readonly children?: ComponentChildren;
 }
 
 /** Asks before an action, and shows its command line. A refusal stays in the dialog. */
-export function Confirm({ action, onClose, children }: Props): JSX.Element {
+export function Confirm({ action, onClose, obstacle, children }: Props): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null);
   const [isRunning, setRunning] = useState(false);
   const [failure, setFailure] = useState<string | null>(null);
   const isStale = useStore(session).staleSinceMs !== null;
   useEffect(() => dialog.current?.showModal(), []);
-  const run = (): void => {
+  const run = (event: Event): void => {
+    event.preventDefault();
     setRunning(true);
     setFailure(null);
     action.run().then(
@@ -64,6 +70,11 @@ export function Confirm({ action, onClose, children }: Props): JSX.Element {
           The console does not reach a quorum now. Without one, this cannot take effect.
         </p>
       )}
+      {obstacle !== undefined && !isRunning && failure === null && (
+        <p class="notice warn" role="alert">
+          <Sentence text={obstacle} />
+        </p>
+      )}
       {failure && (
         <p class="notice bad" role="alert">
           {failure}
@@ -71,14 +82,14 @@ export function Confirm({ action, onClose, children }: Props): JSX.Element {
       )}
       <footer>
         <Command line={commandLine(action.command)} />
-        <div class="row">
+        <form id={CONFIRM_FORM} class="row" onSubmit={run}>
           <button type="button" onClick={() => dialog.current?.close()}>
             {isRunning ? 'Close' : 'Cancel'}
           </button>
-          <button type="button" class="primary" disabled={isRunning || isStale} onClick={run}>
+          <button type="submit" class="primary" disabled={isRunning || isStale || obstacle !== undefined}>
             {action.title}
           </button>
-        </div>
+        </form>
       </footer>
     </dialog>
   );

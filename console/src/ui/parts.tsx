@@ -1,6 +1,5 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import type { Query } from '../data/query.ts';
 import { href } from '../data/route.ts';
 import { session } from '../data/session.ts';
 import { useStore } from '../data/store.ts';
@@ -83,41 +82,6 @@ export function Loading({ text = 'Loading…' }: { readonly text?: string }): JS
   );
 }
 
-const ADVICE: Readonly<Record<string, string>> = {
-  disconnected: 'It appears when the node is back. Every other node serves the console too.',
-  not_found: 'Check the name in the address.',
-  invalid_argument: 'Check the address.',
-  permission_denied: 'Sign in with a token that has the role view.',
-  no_leader: 'Only the Raft leader knows this. It appears as soon as there is one.',
-};
-
-/** Shows the answer of a read, or that it is loading, or why it failed. An answer that is out of date says so. */
-export function Loaded<T>({
-  query: { data, error, readAtMs },
-  children,
-}: {
-  readonly query: Query<T>;
-  readonly children: (data: T) => ComponentChildren;
-}): JSX.Element {
-  if (data === undefined && error === undefined) return <Loading />;
-  // The banner and the mark beside the title tell of a lost connection.
-  const shown = data !== undefined && error?.code === 'disconnected' ? undefined : error;
-  return (
-    <>
-      {shown && (
-        <p class="notice warn" role="status">
-          {data === undefined ? 'Cannot read this' : 'This is out of date'}: {shown.message}.{' '}
-          {ADVICE[shown.code] ?? 'The console keeps trying.'}
-        </p>
-      )}
-      {data !== undefined && readAtMs !== undefined && (
-        <p class="read-at muted">Last read at {timeText(readAtMs)}.</p>
-      )}
-      {data !== undefined && children(data)}
-    </>
-  );
-}
-
 export function Command({ line }: { readonly line: string }): JSX.Element {
   const [isCopied, setCopied] = useState(false);
   const copy = (): void => {
@@ -141,6 +105,16 @@ export function Command({ line }: { readonly line: string }): JSX.Element {
 /** Text of a node or of a user, exactly as it is. Only its direction is handled. */
 export function Sentence({ text }: { readonly text: string }): JSX.Element {
   return <>{splitByDirection(text).map((run, i) => (i % 2 === 0 ? run : <bdi key={i}>{run}</bdi>))}</>;
+}
+
+/** A node's sentence that may advise a command, which it sets in backticks. All other backticks stay as they are. */
+export function Advice({ text }: { readonly text: string }): JSX.Element {
+  const parts = text.split(/`(evenkeel [^`]+)`/);
+  return (
+    <>
+      {parts.map((part, i) => (i % 2 === 0 ? <Sentence key={i} text={part} /> : <code key={i}>{part}</code>))}
+    </>
+  );
 }
 
 /** A constant of our own, in which backticks mark code. Never pass it what a node or a user has said. */

@@ -1,6 +1,7 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { firstDirection, sortRows, type Direction, type SortValue } from './sort.ts';
+import { useOrder } from './order.ts';
+import { firstDirection, sortRows, type SortValue } from './sort.ts';
 import { numberText } from './text.ts';
 
 /** On a phone, a table with more columns shows each row as a block. */
@@ -22,12 +23,24 @@ interface Props<Row> {
   /** Keeps the focus with its row while rows come and go. */
   readonly keyOf?: (row: Row) => string | number;
   readonly pageRows?: number;
+  /** Whether a phone shows each row as a block. Long sentences need that also in a table with few columns. */
+  readonly isWide?: boolean;
 }
 
-/** A click on a heading sorts, a second one reverses, and a third brings back the order of `rows`. */
-export function Table<Row>({ label, columns, rows, keyOf, pageRows = 50 }: Props<Row>): JSX.Element {
+/** A click on a heading sorts, a second one reverses, and a third brings back the order of `rows`. The address has the choice. */
+export function Table<Row>({
+  label,
+  columns,
+  rows,
+  keyOf,
+  pageRows = 50,
+  isWide = columns.length > MAX_NARROW_COLUMNS,
+}: Props<Row>): JSX.Element {
   const [shown, setShown] = useState(pageRows);
-  const [order, setOrder] = useState<{ name: string; direction: Direction } | null>(null);
+  const [order, setOrder] = useOrder(
+    label,
+    columns.map(({ name }) => name),
+  );
   const valueOf = columns.find(({ name }) => name === order?.name)?.sortBy;
   const sorted = order && valueOf ? sortRows(rows, valueOf, order.direction) : rows;
   const turn = (name: string, sortBy: (row: Row) => SortValue): void => {
@@ -39,7 +52,7 @@ export function Table<Row>({ label, columns, rows, keyOf, pageRows = 50 }: Props
   return (
     <>
       <div class="scroll" role="group" aria-label={label} tabIndex={0}>
-        <table class={`list ${columns.length > MAX_NARROW_COLUMNS ? 'wide' : ''}`} aria-label={label}>
+        <table class={`list ${isWide ? 'wide' : ''}`} aria-label={label}>
           <thead>
             <tr>
               {columns.map(({ name, kind, sortBy }) => (

@@ -2,6 +2,7 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Broker } from '../../../placement/model/index.ts';
 import { isGone, nounsOf, servicesOf } from '../brokers/state.ts';
+import { ignoreSecondClick } from '../ui/clicks.ts';
 import { compareNames, shortName } from '../ui/text.ts';
 import { KINDS, sourceOf, type Field } from './changes.ts';
 
@@ -44,7 +45,7 @@ export function ChangeForm({ brokers, onAdd }: Props): JSX.Element {
           <Input id={`value-${i}`} field={field} names={names} />
         </div>
       ))}
-      <button type="submit" class="primary">
+      <button type="submit" class="primary" onClick={ignoreSecondClick}>
         Try it
       </button>
     </form>

@@ -6,6 +6,7 @@ import {
   simulate,
   type Outage,
   type Phase,
+  type Simulation,
   type WhatIfStep,
 } from '../../../placement/what-if/index.ts';
 import { parseEvents } from '../../../src/cluster-file/index.ts';
@@ -14,7 +15,7 @@ import { isGone } from '../brokers/state.ts';
 import { loadMeasure, sizeMeasure } from '../plan/measures.ts';
 import type { Side, Sides } from '../plan/comparison.tsx';
 import type { Move } from '../plan/moves.tsx';
-import { warningsOf, zoneWarnings } from './warnings.ts';
+import { warningsOf, type Warnings } from './warnings.ts';
 
 export interface Question {
   readonly cluster: ClusterFile;
@@ -24,16 +25,20 @@ export interface Question {
 }
 
 /** What `evenkeel simulate` finds for the same cluster and events, added up over its phases. */
-export interface Preview {
+export interface Preview extends Warnings {
   readonly sides: Sides;
   readonly findings: Findings;
-  /** What clients notice on the way, each with its sentence. */
-  readonly outages: readonly (Outage & { readonly text: string })[];
-  /** Why a change does not do what it is meant to. */
-  readonly warnings: readonly string[];
+  /** What clients notice on the way. */
+  readonly outages: readonly Outage[];
+  /** The same without the shards that suffer that harm already, each with its sentence. */
+  readonly caused: readonly (Outage & { readonly text: string })[];
+  /** How many shards are unserved or refuse appends before the change. */
+  readonly harmedBefore: number;
   /** Promotions and dropped copies too. */
   readonly moves: readonly Move[];
   readonly leaderMoves: number;
+  /** The moves of followers' copies. The move of a leadership may need a new copy too. */
+  readonly copyMoves: number;
   readonly promotions: number;
   readonly minimumLeaderMoves: number | null;
   /** The load of the busiest broker, divided by its bound. */
@@ -43,12 +48,13 @@ export interface Preview {
   readonly settled: boolean;
 }
 
+function run(file: ClusterFile, events: readonly object[], maxPasses = DEFAULT_MAX_PASSES): Simulation {
+  const parsed = parseEvents(JSON.stringify(events), 'the changes');
+  return simulate(file, { events: parsed, maxPasses, omitZeros: true });
+}
+
 export function preview({ cluster: file, events, streams }: Question): Preview {
-  const simulation = simulate(file, {
-    events: parseEvents(JSON.stringify(events), 'the changes'),
-    maxPasses: DEFAULT_MAX_PASSES,
-    omitZeros: true,
-  });
+  const simulation = run(file, events);
   const { settled, outages = [] } = simulation;
   // The changes to a file without assignments are compared with its first placement.
   const placed =
@@ -74,17 +80,45 @@ export function preview({ cluster: file, events, streams }: Question): Preview {
       [...outages.flatMap(({ shards }) => shards), ...moves.map(({ shard }) => shard)],
       streams,
     ),
-    outages: outages.map((outage) => ({ ...outage, text: outageText(outage, durationText) })),
-    warnings: [...warningsOf(cluster, last.cluster, waiting), ...zoneWarnings(cluster, last.levels)],
+    outages,
+    ...harmOfChange(cluster, outages),
+    ...warningsOf({
+      before: cluster,
+      last,
+      drained: new Set(events.flatMap((event) => ('drain' in event ? [String(event.drain)] : []))),
+      withoutCordons: (ids) =>
+        run(
+          last.cluster,
+          ids.map((uncordon) => ({ uncordon })),
+        ).phases.at(-1)!.cluster,
+    }),
     findings: { waiting, unplaceable, unspread, conflicts },
     moves,
     leaderMoves,
+    copyMoves: finished.length - leaderMoves,
     promotions: steps.filter(({ step }) => step === 'promote').length,
     minimumLeaderMoves: last.minimumLeaderMoves,
     load: before === undefined || after === undefined ? null : { before, after },
     waitMs: last.virtualMs - (placed?.virtualMs ?? 0),
     settled,
   };
+}
+
+/** Tells the harm that the change does from the harm that it meets. */
+function harmOfChange(
+  cluster: ClusterFile,
+  outages: readonly Outage[],
+): Pick<Preview, 'caused' | 'harmedBefore'> {
+  const known = outages.length === 0 ? [] : (run(cluster, [], 0).outages ?? []);
+  const before = new Map(known.flatMap(({ harm, shards }) => shards.map((shard) => [shard, harm])));
+  const caused = outages
+    .map((outage) => ({
+      ...outage,
+      shards: outage.shards.filter((shard) => before.get(shard) !== outage.harm),
+    }))
+    .filter(({ shards }) => shards.length > 0)
+    .map((outage) => ({ ...outage, text: outageText(outage, durationText) }));
+  return { caused, harmedBefore: before.size };
 }
 
 /** The step that finishes a move does not say whether the move copied data, so that comes from `moves`. */
@@ -122,8 +156,12 @@ function sideOf(cluster: ClusterFile, resources: readonly string[]): Side {
     leaders: table.row('leaders', null),
     copies: table.row('copies', null),
     streams: resources.map((resource) => ({ resource, ...table.row('leaders', resource) })),
-    load: loadMeasure(table.brokers, measureLoadRatios(cluster)?.brokers),
-    size: sizeMeasure(table.brokers, bytesOf(cluster)),
+    load: loadMeasure(
+      table.brokers,
+      measureLoadRatios(cluster)?.brokers,
+      cluster.policy.loadTolerance ?? null,
+    ),
+    size: sizeMeasure(table.brokers, bytesOf(cluster), cluster.policy.sizeTolerance ?? null),
   };
 }
 

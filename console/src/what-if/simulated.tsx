@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useMemo, useState } from 'preact/hooks';
 import { durationText } from '../../../src/views/duration.ts';
 import { asCallError } from '../data/rpc.ts';
 import { call, session } from '../data/session.ts';
@@ -13,18 +13,29 @@ import type { Preview, Question } from './preview.ts';
 import type { Answer } from './worker.ts';
 import { HarmFigure, WorstMoment } from './worst-moment.tsx';
 
+interface Answered {
+  readonly question: string;
+  readonly askedAtMs: number;
+  readonly answer: Answer;
+}
+
 /** Simulates events on the cluster as it is now, and shows the plan. It does not follow later changes by itself. */
 export function Simulated({ events }: Pick<Question, 'events'>): JSX.Element {
   const [askedAtMs, setAskedAtMs] = useState(Date.now);
-  const [answer, setAnswer] = useState<Answer | null>(null);
+  const [answered, setAnswered] = useState<Answered | null>(null);
+  const question = JSON.stringify(events);
   useEffect(() => {
     const controller = new AbortController();
-    setAnswer(null);
     ask(events, controller.signal)
       .catch((error: unknown): Answer => ({ refusal: asCallError(error).message }))
-      .then((found) => controller.signal.aborted || setAnswer(found), reportError);
+      .then(
+        (answer) => controller.signal.aborted || setAnswered({ question, askedAtMs, answer }),
+        reportError,
+      );
     return () => controller.abort();
-  }, [JSON.stringify(events), askedAtMs]);
+  }, [question, askedAtMs]);
+  // The last answer to the same question stays while the next is made, so that its button keeps the focus.
+  const answer = answered?.question === question ? answered.answer : null;
 
   // An attempt that ended with the connection is repeated on the next one.
   const isConnected = useStore(session).link !== 'lost';
@@ -35,7 +46,7 @@ export function Simulated({ events }: Pick<Question, 'events'>): JSX.Element {
   if (answer === null) return <Loading text="Planning…" />;
   const again = (
     <button type="button" onClick={() => setAskedAtMs(Date.now())}>
-      Plan again
+      {answered?.askedAtMs === askedAtMs ? 'Plan again' : 'Planning…'}
     </button>
   );
   if ('preview' in answer) return <Result preview={answer.preview} again={again} />;
@@ -59,10 +70,16 @@ async function ask(events: Question['events'], signal: AbortSignal): Promise<Ans
 }
 
 function Result({ preview, again }: { readonly preview: Preview; readonly again: JSX.Element }): JSX.Element {
-  const [plannedAtMs] = useState(Date.now);
-  const { moves, promotions, findings } = preview;
+  const plannedAtMs = useMemo(Date.now, [preview]);
+  const { moves, promotions, copyMoves, findings } = preview;
   const unapproved = findings.waiting.filter(({ reason }) => reason === 'awaits_approval').length;
-  const copies = moves.filter((move) => move.copies).length;
+  const forLeaders = moves.filter(({ role, copies }) => role === 'leader' && copies).length;
+  const notes = [
+    ...(promotions > 0 && copyMoves > 0 ? [`begin within ${durationText(preview.waitMs)}`] : []),
+    ...(forLeaders > 0
+      ? [`${counted(forLeaders, 'leader move needs', 'leader moves need')} a new copy too`]
+      : []),
+  ];
   return (
     <>
       <WorstMoment preview={preview} />
@@ -85,8 +102,8 @@ function Result({ preview, again }: { readonly preview: Preview; readonly again:
         <Figure label="Leader moves" value={numberText(preview.leaderMoves)}>
           {preview.leaderMoves === preview.minimumLeaderMoves ? 'the proven minimum' : 'orderly hand-overs'}
         </Figure>
-        <Figure label="New copies" value={numberText(copies)}>
-          {promotions > 0 && copies > 0 ? `begin within ${durationText(preview.waitMs)}` : 'of shards'}
+        <Figure label="Copy moves" value={numberText(copyMoves)}>
+          {notes.join('; ') || 'of followers'}
         </Figure>
         {preview.load && (
           <Figure label="Busiest broker" value={preview.load.after.toFixed(2)}>

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
-import { Figure, Sentence } from '../ui/parts.tsx';
-import { capitalized, HARM, numberText, type Tone } from '../ui/text.ts';
+import { Advice, Figure } from '../ui/parts.tsx';
+import { capitalized, counted, HARM, numberText, type Tone } from '../ui/text.ts';
 import type { Preview } from './preview.ts';
 
 type Outage = Preview['outages'][number];
@@ -10,27 +10,55 @@ function toneOf({ endedBy, fromMs, untilMs }: Outage): Tone {
   return endedBy === 'failover' && untilMs === fromMs ? 'warn' : 'bad';
 }
 
-/** The verdict on a change: what clients notice on the way, and what does not get done. */
-export function WorstMoment({ preview: { outages, warnings } }: { readonly preview: Preview }): JSX.Element {
-  const isHarmful = outages.some((outage) => toneOf(outage) === 'bad');
-  const isCalm = outages.length + warnings.length === 0;
-  const lines = outages
+function verdictOf({ caused, failure, harmedBefore }: Preview): {
+  readonly headline: string;
+  readonly tone: Tone;
+} {
+  if (caused.some((outage) => toneOf(outage) === 'bad'))
+    return { headline: 'Clients would be affected', tone: 'bad' };
+  if (failure !== null) return { headline: failure.headline, tone: 'warn' };
+  if (caused.length > 0) return { headline: 'Clients would wait for a failover', tone: 'warn' };
+  if (harmedBefore > 0) return { headline: 'No further clients would be affected', tone: 'plain' };
+  return { headline: 'Clients would be served throughout', tone: 'good' };
+}
+
+/** The verdict on a change: what clients notice on the way, and what does not get done. Other things to know follow it. */
+export function WorstMoment({ preview }: { readonly preview: Preview }): JSX.Element {
+  const { caused, failure, harmedBefore, notes } = preview;
+  const { headline, tone } = verdictOf(preview);
+  const harms = caused
     .toSorted((a, b) => HARM[toneOf(b)] - HARM[toneOf(a)])
     .map(({ text }) => capitalized(text));
-  let headline = isCalm ? 'Clients would be served throughout' : 'Clients would wait for a failover';
-  if (warnings.length > 0) headline = 'This would not work as intended';
-  if (isHarmful) headline = 'Clients would be affected';
+  const failures = failure?.lines ?? [];
+  const lines = [
+    ...(tone === 'bad' ? [...harms, ...failures] : [...failures, ...harms]),
+    ...(harmedBefore > 0
+      ? [
+          `Before this change, ${counted(harmedBefore, 'shard is not served or refuses', 'shards are not served or refuse')} appends already.`,
+        ]
+      : []),
+  ];
+  const paragraphs = (texts: readonly string[]): JSX.Element[] =>
+    texts.map((text) => (
+      <p key={text}>
+        <Advice text={text.replaceAll('stream:', '')} />
+      </p>
+    ));
   return (
-    <section class={`verdict ${isHarmful ? 'bad' : isCalm ? 'good' : 'warn'}`} aria-label="The worst moment">
-      <div>
-        <h2>{headline}</h2>
-        {(isHarmful ? [...lines, ...warnings] : [...warnings, ...lines]).map((line) => (
-          <p key={line}>
-            <Sentence text={line.replaceAll('stream:', '')} />
-          </p>
-        ))}
-      </div>
-    </section>
+    <>
+      <section class={`verdict ${tone}`} aria-label="The worst moment">
+        <div>
+          <h2>{headline}</h2>
+          {paragraphs(lines)}
+        </div>
+      </section>
+      {notes.length > 0 && (
+        <section class="notice" aria-label="Also note">
+          <strong>Also note</strong>
+          {paragraphs(notes)}
+        </section>
+      )}
+    </>
   );
 }
 

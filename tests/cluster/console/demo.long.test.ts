@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { Cluster, Process } from '../../support/processes/cluster.ts';
+import { Cluster, Process, until } from '../../support/processes/cluster.ts';
 import { loaded, useBrowser } from './tab.ts';
 
 const open = useBrowser(async () => {});
@@ -39,9 +39,23 @@ it('under dev, buttons make the cluster lopsided, kill a broker and start it aga
 
   await page.getByRole('button', { name: 'Make it lopsided' }).click();
   await page.locator('.heat td.over').first().waitFor();
-  await page.getByRole('button', { name: 'Kill b3' }).click();
+  await page.getByRole('button', { name: 'Kill b3' }).dblclick({ delay: 100 });
   await page.getByText('missing: b3').waitFor();
   await page.getByText('61 shards lack a copy').first().waitFor();
   await page.getByRole('button', { name: 'Start b3' }).click();
   await page.getByText('every copy is in sync').waitFor();
+});
+
+it.each([
+  ['hot', /^the traffic shifts[^]*^moved the leadership/m, 'move finished'],
+  ['outage', /^state: level[^]*^killing every node/m, 'Lost the connection'],
+])('the scene %s is played again for a viewer who comes late', async (scene, again, seen) => {
+  const dev = new Process(['dev', '--port', '0', '--nodes', '1', '--scene', scene]);
+  onTestFinished(async () => void (await dev.kill('SIGINT')));
+  const url = /http:\S+/.exec(await dev.line(/^console http:/))![0];
+  expect(dev.stdout).toMatch(/quorum up.*\nconsole /);
+  await dev.line(/^state: level/);
+  const page = await open(`${url}#/history`);
+  await until('the second time', async () => again.test(dev.stdout), 120_000);
+  await page.getByText(seen).first().waitFor();
 });

@@ -1,12 +1,13 @@
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer, request, type IncomingMessage } from 'node:http';
+import { createServer, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { clusterFile, skewed } from '../../support/plans/layouts.ts';
 import { Process } from '../../support/processes/cluster.ts';
+import { startProxy } from './proxy.ts';
 import { countsOf, expectAccessible, loaded, PATIENT, useBrowser, visit } from './tab.ts';
 
 const MAX_FIRST_PAGE_BYTES = 150_000;
@@ -143,6 +144,8 @@ it('an outage is the verdict, and its finding leads to the shard, the broker and
   await page.getByText(/is in solo\/1, owned by b2|nobody serves stream:solo\/0/).waitFor();
   await check('Search');
   await page.keyboard.press('Enter');
+  await page.getByRole('heading', { level: 1, name: /^solo\/\d$/ }).waitFor();
+  await page.getByRole('link', { name: 'solo', exact: true }).first().click();
   await page.getByText('1 shard not served').waitFor();
   await check('solo');
 });
@@ -171,13 +174,19 @@ it('a view that cannot be read does not keep the rows of the one before it', asy
   expect(await page.getByRole('table').count()).toBe(0);
 });
 
-it('the plan of a file without assignments shows where its shards would go', async () => {
-  writeFileSync(join(directory, 'new.json'), JSON.stringify({ ...JSON.parse(FILE), assignments: [] }));
+it('the plan of a file with a resource that has no assignments shows where its shards would go', async () => {
+  const file = JSON.parse(FILE);
+  const resources = [...file.resources, { name: 'new', shards: 6, replicationFactor: 3 }];
+  writeFileSync(
+    join(directory, 'new.json'),
+    JSON.stringify({ ...file, resources, policy: { paused: true } }),
+  );
   const unplaced = new Process(['console', '-f', join(directory, 'new.json')]);
   onTestFinished(async () => void (await unplaced.kill()));
   const page = await open(`${await unplaced.line(/^http:/)}#/plan`);
   const after = page.getByRole('table', { name: 'After' });
-  await expect.poll(() => countsOf(after, 'All leaders'), PATIENT).toEqual([3, 3, 3, 3, 3, 3]);
+  const leaders = async () => (await countsOf(after, 'All leaders')).reduce((sum, count) => sum + count, 0);
+  await expect.poll(leaders, PATIENT).toBe(24);
 });
 
 it('a large heat map draws only the cells near the view, and has the right cells and names in its far corner', async () => {
@@ -213,30 +222,7 @@ it('a large heat map draws only the cells near the view, and has the right cells
 });
 
 it('a link on another site opens the console behind a proxy that adds a prefix and replaces Host', async () => {
-  const forward = (from: IncomingMessage) =>
-    request(new URL(from.url!.replace('/ops/evenkeel/', '/'), url), {
-      headers: { ...from.headers, host: new URL(url).host, 'x-forwarded-host': from.headers.host },
-    }).end();
-  const proxy = createServer((from, response) => {
-    if (from.url!.startsWith('/ops/evenkeel/'))
-      forward(from).on('response', (answer) =>
-        answer.pipe(response.writeHead(answer.statusCode!, answer.headers)),
-      );
-    else response.setHeader('content-type', 'text/html').end(`<a href="${outer}">console</a>`);
-  }).on('upgrade', (from, socket) => {
-    if (from.url !== '/ops/evenkeel/rpc') return void socket.destroy();
-    forward(from).on('upgrade', ({ headers }, inner) => {
-      const lines = Object.entries(headers).map(([name, value]) => `${name}: ${String(value)}\r\n`);
-      socket.write(`HTTP/1.1 101 Switching Protocols\r\n${lines.join('')}\r\n`);
-      for (const end of [socket, inner]) end.on('error', () => end.destroy());
-      socket.pipe(inner).pipe(socket);
-    });
-  });
-  await once(proxy.listen(0, '127.0.0.1'), 'listening');
-  onTestFinished(() => proxy.close().closeAllConnections());
-  const { port } = proxy.address() as AddressInfo;
-  const outer = `http://127.0.0.1:${port}/ops/evenkeel/#/what-if?change=drain:b1`;
-
+  const { port } = await startProxy(url, '#/what-if?change=drain:b1');
   const page = await open(`http://localhost:${port}/wiki`);
   await page.getByRole('link', { name: 'console' }).click();
   const after = page.getByRole('table', { name: 'After' });

@@ -1,6 +1,7 @@
-import { afterAll, expect, it } from 'vitest';
+import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { joinCluster, type Worker } from '../../../src/client/index.ts';
 import { Cluster, until } from '../../support/processes/cluster.ts';
+import { expectText, openBoth } from './site.ts';
 import { expectAccessible, PATIENT, useBrowser } from './tab.ts';
 
 let cluster: Cluster;
@@ -33,4 +34,23 @@ it("a service's page shows failed requests, and resumes a parked shard", async (
   await page.getByRole('button', { name: 'Resume carts/1' }).click();
   await page.getByRole('dialog').getByRole('button', { name: 'Resume carts/1', exact: true }).click();
   await expect.poll(() => worker.shards().length, PATIENT).toBe(4);
+});
+
+it("a service's page follows a deploy", async () => {
+  const start = async (id: string, release: string): Promise<Worker> => {
+    const resources = { mail: { shards: 4 } };
+    const started = await joinCluster({ id, endpoints: [cluster.address(0)], release, resources });
+    onTestFinished(() => started.close());
+    return started;
+  };
+  const old = [await start('m1', 'v1'), await start('m2', 'v1')];
+  const pages = await openBoth(open, `http://${cluster.address(0)}/#/resource/stream:mail`);
+  await expectText(pages, 'Shards served 4 of 4');
+  await start('m3', 'v2');
+  await old[0].close();
+  await expectText(pages, /Deploy Under way To release v2 Workers 1 of 2 Shards [1-4] of 4/);
+  await expectAccessible(pages[1]);
+  await start('m4', 'v2');
+  await old[1].close();
+  await expectText(pages, 'Shards served 4 of 4', /Releases (?!.*v1.*Crashes).*v2 .*2 .*4/);
 });
