@@ -315,7 +315,8 @@ function brokerContacts(leaderTerm: LeaderTerm, state: StateView): BrokerContact
     .filter(({ lifecycle, imported }) => !imported && (lifecycle === 'live' || lifecycle === 'draining'))
     .map((row) => ({
       id: row.id,
-      connected: liveness.sessionLives(row) && describeAbsence(leaderTerm, row).length === 0,
+      connected: liveness.sessionLives(row),
+      ...(describeAbsence(leaderTerm, row).length > 0 && { isAbsent: true }),
       heardAgoMs: Math.round(liveness.silentForMs(row.id, row.incarnation)),
       ...traffic.get(row.id),
       ...vitals.get(row.id),

@@ -50,10 +50,10 @@ const ADVICE: Partial<Record<ShardCause, (count: CauseCount, state: Advised) => 
   owner_down: startOrWait,
   owner_silent: startOrWait,
   owner_lacks_records: () => 'start a broker with a copy in sync',
-  owner_cut_off: ({ broker }, { cutOff }) =>
-    cutOff?.has(broker ?? '') === true
-      ? 'see the check links'
-      : `start ${broker}, or check its way to the nodes`,
+  owner_cut_off: ({ broker, error }) =>
+    error === undefined
+      ? `start ${broker}, or check its way to the nodes`
+      : `check the --advertise and the firewall of ${broker}`,
   not_confirmed: (count) =>
     count.error === undefined
       ? readTheLog(count)
@@ -107,12 +107,12 @@ export function serviceChecks(
     ],
   };
   return [
-    leadersCheck(counts, { brokers: state.brokers, cutOff }),
+    leadersCheck(counts, state),
     ...[appends, workersCheck(conditions, counts), deploy].filter(({ detail }) => detail !== ''),
   ];
 }
 
-function leadersCheck(counts: readonly CauseCount[], state: Advised): Finding {
+function leadersCheck(counts: readonly CauseCount[], state: Rows): Finding {
   const among = (...wanted: string[]): CauseCount[] =>
     counts.filter(({ condition }) => wanted.includes(condition));
   const unserved = among('unserved');
@@ -178,6 +178,8 @@ function workersCheck({ state, observed }: Observed, counts: readonly CauseCount
   return {
     name: 'workers',
     ok: problems.length === 0,
+    // A service may be scaled to zero for good.
+    isNote: false,
     detail: firstLines([...problems, ...notes], MAX_LINES).join('; '),
     facts: [
       ...[...failing, ...crashed, ...unused].map(factOf),

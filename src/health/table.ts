@@ -98,7 +98,7 @@ export interface Finding {
   readonly name: CheckName;
   readonly ok: boolean;
   readonly unknown?: true;
-  /** Marks a passing check without facts as a note. One with facts always is. */
+  /** Whether the check is a note if it passes. By default it is if it has facts. */
   readonly isNote?: boolean;
   readonly detail: string;
   /** What the check has found, as data. A check that fails has at least one fact, unless it is unknown. */
@@ -144,14 +144,14 @@ export type HealthCheck = z.output<typeof checkSchema>;
 
 /** Adds the table's row to a finding. The detail of a failed check ends with its guide. */
 export function asCheck(finding: Finding): HealthCheck {
-  const { name, ok, unknown, isNote = false, detail, shards, facts = [] } = finding;
+  const { name, ok, unknown, isNote, detail, shards, facts = [] } = finding;
   const row = CHECKS[name];
   const guide = finding.guide ?? (unknown ? 'troubleshooting' : row.guide);
   return {
     name,
     ok,
     ...(unknown && { unknown }),
-    ...(ok && (isNote || facts.length > 0) && { note: true }),
+    ...(ok && (isNote ?? facts.length > 0) && { note: true }),
     detail: ok ? detail : `${detail} (docs/guides/${guide}.md)`,
     ...(!ok && { summary: detail }),
     ...(facts.length > 0 && { findings: facts.slice(0, MAX_FACTS) }),

@@ -243,7 +243,10 @@ export interface BrokerContacts {
   readonly nowMs: number;
   readonly brokers: readonly {
     readonly id: string;
+    /** Whether its process may have a session. A new Raft leader assumes that for the length of a lease. */
     readonly connected: boolean;
+    /** Set if it has missed a heartbeat. */
+    readonly isAbsent?: boolean;
     readonly heardAgoMs: number;
     readonly requests?: { readonly count: number; readonly failed: number };
     readonly vitals?: BrokerVitals;

@@ -149,10 +149,11 @@ export class Conditions {
   }
 
   #isNotReached({ leader, replicas }: AssignmentRow): boolean {
+    if (this.state.brokers.get(leader)?.unreachable === true) return true;
     const by = this.#notReached.get(leader);
-    if (by === undefined) return false;
-    const hasLostAll = replicas.length > 1 && replicas.every((id) => id === leader || by.includes(id));
-    return hasLostAll || this.state.brokers.get(leader)?.unreachable === true;
+    return (
+      by !== undefined && replicas.length > 1 && replicas.every((id) => id === leader || by.includes(id))
+    );
   }
 
   #comparisonText(row: AssignmentRow): string | undefined {

@@ -25,6 +25,8 @@ it.each([
   ['Jobs/3', ['cache:jobs/3']],
   ['jobs user 42', ['user 42 in cache:jobs']],
   ['shop/orders/user-42', ['user-42 in stream:shop/orders']],
+  ['jobs/tenant/7', ['tenant/7 in cache:jobs']],
+  ['jobs a/b', ['a/b in cache:jobs']],
   ['shop/or', ['shop/orders']],
   ...['user-42', 'jobs/99', 'b9', 'down', 'stream'].map((text) => [text, []]),
 ])('"%s" finds %j', (text, expected) => {

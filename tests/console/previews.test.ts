@@ -62,6 +62,16 @@ it('a drain that an uncordon would let finish says so, and is no verdict on anot
   });
 });
 
+it('a change is blamed for an outage that it keeps from ending', () => {
+  const cluster = fileOf({
+    brokers: [{ id: 'b1', lifecycle: 'down' }, { id: 'b2' }, { id: 'b3' }],
+    resources: [{ name: 's', shards: 1, replicationFactor: 2, minInSync: 2 }],
+    assignments: rows('stream:s', ['b2'], () => ({ replicas: ['b2', 'b1'], inSync: ['b2'] })),
+  });
+  expect(tried(cluster, 'add:1').caused).toEqual([]);
+  expect(tried(cluster, 'lose:b3').caused).toMatchObject([{ harm: 'refuses_appends', untilMs: null }]);
+});
+
 it('a change is not blamed for the outage that it meets', () => {
   const lost = simulate(SERVICE, { events: parseEvents('[{"down":"w1"}]', '') }).phases[1].cluster;
   expect(tried(lost, 'add:1')).toMatchObject({ caused: [], harmedBefore: 4 });

@@ -4,7 +4,7 @@ import type { Broker } from '../../../placement/model/index.ts';
 import type { AdminResult } from '../../../src/client/index.ts';
 import { modeLines } from '../../../src/views/broker-modes.ts';
 import { useQuery } from '../data/query.ts';
-import { CallError } from '../data/rpc.ts';
+import { asCallError, CallError } from '../data/rpc.ts';
 import { call } from '../data/session.ts';
 import { POLICY } from '../plan/policy.tsx';
 import { Confirm, CONFIRM_FORM, type Action } from '../ui/confirm.tsx';
@@ -170,8 +170,11 @@ export function BrokerDialog({
   const offered = action(id, terms);
   // The page may lag behind, so the action reads the broker once more.
   const run = async (): Promise<unknown> => {
-    const change = changeOf(seen, await call('broker.show', { id }), sets);
-    if (change !== undefined) throw new CallError('stale', change);
+    const obstacle = await call('broker.show', { id }).then(
+      (now) => changeOf(seen, now, sets),
+      (error: unknown) => asCallError(error).message,
+    );
+    if (obstacle !== undefined) throw new CallError('refused', obstacle);
     return offered.run();
   };
   return (

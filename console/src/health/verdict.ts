@@ -89,10 +89,20 @@ const MEANINGS: Readonly<Record<string, readonly [Title, Link?]>> = {
   constraints: ['Constraints are not met', PLAN],
 };
 
-/** The titles of the notes that do not mean what a failure of their check means. */
+/** What a check is called if it passes with a note. The title of its failure would often be untrue. */
 const NOTE_TITLES: Readonly<Partial<Record<string, string>>> = {
+  alarms: 'Alarms fail, but none is overdue',
+  configuration: "The nodes' settings differ",
+  epochs: 'Epochs stay small until you agree',
+  links: 'Brokers that share no shard cannot reach each other',
   modes: 'A broker is cordoned, damped or in maintenance',
+  names: 'A zone or an id may be a mistake',
+  paused: 'Placement is paused',
   requests: 'A worker has had trouble with its store',
+  stopping: 'A broker is stopping',
+  stops: 'Some moves are paused or cancelled',
+  storage: 'A broker checks its records',
+  versions: 'An upgrade is not finished',
   zones: 'The zones are uneven',
 };
 
@@ -155,9 +165,7 @@ function findingOf(check: Check): Finding {
     return { ...check, detail, level: 'unknown', title: 'The state of the shards is unknown', view: NODES };
   const [meaning, view] = MEANINGS[name] ?? [];
   const title =
-    (ok ? NOTE_TITLES[name] : undefined) ??
-    meaning ??
-    `The check “${words(name)}” ${ok ? 'has a note' : 'fails'}`;
+    (ok ? NOTE_TITLES[name] : meaning) ?? `The check “${words(name)}” ${ok ? 'has a note' : 'fails'}`;
   return {
     ...check,
     detail,

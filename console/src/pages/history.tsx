@@ -80,7 +80,8 @@ export function History({ query }: Route): JSX.Element {
                 ? 'Choose a longer time above.'
                 : q.trim() === ''
                   ? 'Moves and events appear here as they happen.'
-                  : 'The filter has searched all events that the cluster keeps.'}
+                  : (subject ?? before) === undefined &&
+                    'The filter has searched all events that the cluster keeps.'}
             </Empty>
           ) : (
             <>

@@ -33,8 +33,13 @@ export function find(typed: string, brokers: readonly BrokerItem[], resources: r
   const matching = resources.filter((row) => isFound(row, text));
   const [, owner = '', number = ''] = /^(\S+)\/(\d+)$/.exec(text) ?? [];
   // A name may have slashes, so a slash begins a key only if the text is neither a name nor a shard.
-  const slashed = matching.length === 0 && number === '' ? /^(\S+)\/(.+)$/.exec(text) : null;
-  const [, first = '', key = ''] = /^(\S+)\s+(.+)$/.exec(text) ?? slashed ?? [];
+  const mayBeKey = matching.length === 0 && named(owner).length === 0;
+  const cuts = Array.from(text.matchAll(mayBeKey ? /\s+|\//g : /\s+/g), ({ 0: gap, index }) => ({
+    first: text.slice(0, index),
+    key: text.slice(index + gap.length),
+  }));
+  const { first = '', key = '' } =
+    cuts.findLast((cut) => cut.key !== '' && named(cut.first).length > 0) ?? {};
   return {
     brokers: brokers.filter((row) => hasText(searchTexts(row), text)).sort((a, b) => byName(a.id, b.id)),
     resources: matching.sort((a, b) => byName(shortName(keyOf(a)), shortName(keyOf(b)))),

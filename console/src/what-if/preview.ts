@@ -111,10 +111,18 @@ function harmOfChange(
 ): Pick<Preview, 'caused' | 'harmedBefore'> {
   const known = outages.length === 0 ? [] : (run(cluster, [], 0).outages ?? []);
   const before = new Map(known.flatMap(({ harm, shards }) => shards.map((shard) => [shard, harm])));
+  const endless = new Set(
+    (before.size === 0 ? [] : (run(cluster, []).outages ?? [])).flatMap(({ untilMs, shards }) =>
+      untilMs === null ? shards : [],
+    ),
+  );
+  // A change that keeps an outage from ending is to blame for that.
+  const isCaused = ({ harm, untilMs }: Outage, shard: string): boolean =>
+    before.get(shard) !== harm || (untilMs === null && !endless.has(shard));
   const caused = outages
     .map((outage) => ({
       ...outage,
-      shards: outage.shards.filter((shard) => before.get(shard) !== outage.harm),
+      shards: outage.shards.filter((shard) => isCaused(outage, shard)),
     }))
     .filter(({ shards }) => shards.length > 0)
     .map((outage) => ({ ...outage, text: outageText(outage, durationText) }));

@@ -3,6 +3,9 @@ import { leadershipLines } from '../../../src/views/leadership.ts';
 
 const event = (name, role = '', from = '', to = '', because = []) => ({
   event: name,
+  revision: 1,
+  resource: 'stream:s',
+  shards: [0],
   brokers: [from, to],
   detail: ['move', role, from, to, ''],
   because,
@@ -21,6 +24,8 @@ it.each([
     ['b1 took over from b2 in a move: an operator asked for it'],
   ],
   [[FOLLOWER_MOVE], 'b1', []],
+  [[PLACED, { event: 'omitted', revision: 2, resource: null }], 'b2', []],
+  [[PLACED, { ...PROMOTED, detail: ['given', 'of a restore'] }], 'b2', ['b2 leads it because of a restore']],
 ])('says why the leader leads: %#', (events, leader, lines) => {
-  expect(leadershipLines(events, leader)).toEqual(lines);
+  expect(leadershipLines(events, 'stream:s/0', leader)).toEqual(lines);
 });

@@ -141,7 +141,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: 'The nodes cannot tell whether some shards are served'
-          description: '`evenkeel cluster health` names their owner. Start it, or check its way to the nodes.'
+          description: '`evenkeel cluster health` names their owner. Start it, or check its way to the nodes and the way from other brokers to it.'
           runbook_url: docs/guides/troubleshooting.md#a-shard-is-not-served
 
       - alert: EvenkeelAppendsStall

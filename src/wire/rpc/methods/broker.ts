@@ -116,7 +116,7 @@ async function viewer(
       ...(waitsFor.length > 0 && { waitsFor }),
       addresses: row.addresses,
       labels: row.labels,
-      connected: contacts === null ? null : contact?.connected === true,
+      connected: contacts === null ? null : contact?.connected === true && contact.isAbsent !== true,
       heardAgoMs: contact?.heardAgoMs ?? null,
       ...(contact?.requests && { requests: contact.requests }),
       ...(freeBytes !== undefined && { freeBytes }),
@@ -277,7 +277,8 @@ const canStop = defineRead({
     const { revision } = state;
     if (!state.brokers.has(id)) throw new EvenkeelError('not_found', noneNamed('broker', id));
     const silent = new Set(state.brokers.keys());
-    for (const contact of brokers) if (contact.connected) silent.delete(contact.id);
+    for (const contact of brokers)
+      if (contact.connected && contact.isAbsent !== true) silent.delete(contact.id);
     for (const { broker } of unheard) silent.add(broker);
     const checking = new Set(brokers.flatMap((each) => (each.vitals?.checking ? each.id : [])));
     const awaited = new Set<string>();

@@ -396,14 +396,14 @@ const explain = defineRead({
   http: { verb: 'GET', path: '/shard-assignments/{shard}/explain' },
   async handler(context, { shard }) {
     const explained = await context.askLeader('shard.explain', { shard });
-    const history = filterHistory(context.node.state.history.list(), { shard });
+    const events = context.node.state.history.list();
     const known = await conditionsNow(context, shard);
     const nowMs = known.observed?.nowMs ?? null;
     const { brokers } = context.node.state;
     const holders = (explained.assignment?.replicas ?? []).flatMap((id) => brokers.get(id) ?? []);
     const place = [
       ...explained.place,
-      ...leadershipLines(history, explained.assignment?.leader),
+      ...(explained.assignment ? leadershipLines(events, shard, explained.assignment.leader) : []),
       ...holders.flatMap((row) => modeLines(row, nowMs)),
     ];
     const copyStates = known.observed?.copies?.map(({ shard: _shard, ...copy }) => copy);
@@ -413,7 +413,7 @@ const explain = defineRead({
       condition: known.of(shard),
       offsets: withAge(explained.offsets, nowMs),
       place,
-      history: history.slice(-EXPLAINED_EVENTS).map(worded),
+      history: filterHistory(events, { shard }).slice(-EXPLAINED_EVENTS).map(worded),
     };
   },
 });
