@@ -43,7 +43,13 @@ export function zoneChecks(breaches: readonly ZoneBreach[] | null, figures: Zone
   if (breaches === null && note === '') return [];
   if (breaches === null || breaches.length === 0)
     return [
-      { name: 'zones', ok: true, isNote: note !== '', detail: `every shard keeps its zone policy${note}` },
+      {
+        name: 'zones',
+        ok: true,
+        isNote: note !== '',
+        ...(note !== '' && { command: 'evenkeel placement levels' }),
+        detail: `every shard keeps its zone policy${note}`,
+      },
     ];
   const detail = breaches.map(breachText).sort().join('; ');
   const facts = breaches.map((breach) => fact('zone_policy_broken', { ...breach, ...breach.first }));

@@ -34,6 +34,7 @@ const UNHEALTHY: Link = { text: 'See the shards', href: '#/shards?unhealthy=yes'
 const BROKERS: Link = { text: 'See the brokers', href: '#/brokers' };
 const WORKERS: Link = { text: 'See the workers', href: '#/brokers' };
 const LOAD: Link = { text: 'See the load', href: '#/levels?by=load' };
+const BALANCE: Link = { text: 'See what it costs', href: '#/levels' };
 const PLAN: Link = { text: 'See the plan', href: '#/plan' };
 const NODES: Link = { text: 'See the nodes', href: '#/nodes' };
 
@@ -163,7 +164,8 @@ function findingOf(check: Check): Finding {
     };
   if (unknown)
     return { ...check, detail, level: 'unknown', title: 'The state of the shards is unknown', view: NODES };
-  const [meaning, view] = MEANINGS[name] ?? [];
+  const [meaning, ofFailure] = MEANINGS[name] ?? [];
+  const view = ok && name === 'zones' ? BALANCE : ofFailure;
   const title =
     (ok ? NOTE_TITLES[name] : meaning) ?? `The check “${words(name)}” ${ok ? 'has a note' : 'fails'}`;
   return {

@@ -15,7 +15,7 @@ const LABEL_GAP_PX = 8;
 const END_CHARS = 6;
 const MAX_WHOLE_NAME_CHARS = 12;
 /** The longest name of a row: on a phone, beside another map, and otherwise. */
-const NAME_CHARS = { narrow: 13, half: 22, whole: 44 };
+const NAME_CHARS = { narrow: 15, half: 22, whole: 44 };
 const NARROW_PX = 760;
 const FEW_BROKERS = 8;
 const DIGIT_PX = 8;

@@ -56,10 +56,7 @@ export function Plan(): JSX.Element {
       <Loaded query={both(plan, status)}>
         {([found, progress]) => (
           <>
-            <Outlook
-              plan={found}
-              isBehind={found.revision < progress.revision && progress.movesInFlight > 0}
-            />
+            <Outlook plan={found} />
             <div class="halves">
               <Card title="Layout">
                 <Progress status={progress} />
@@ -89,13 +86,13 @@ export function Plan(): JSX.Element {
   );
 }
 
-/** @param props.isBehind - moves have finished since the plan was read, because a plan takes longer than a status. */
-function Outlook({ plan, isBehind }: { readonly plan: Planned; readonly isBehind: boolean }): JSX.Element {
+function Outlook({ plan }: { readonly plan: Planned }): JSX.Element {
   const leaders = useQuery(...COMPARED);
   const copies = useQuery(...COPY_TOTALS);
   const brokers = useBrokers();
   const readAtMs = useMemo(Date.now, [plan]);
-  const age = isBehind ? ` As of ${timeText(readAtMs)}.` : '';
+  // Moves finish and shards grow between two plans.
+  const age = ` As of ${timeText(readAtMs)}.`;
   const preview = plan.pending === null ? '' : 'This is a preview: more events may change it. ';
   const note =
     (plan.planningForMs ?? plan.postponed) === undefined

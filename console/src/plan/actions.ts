@@ -44,7 +44,7 @@ export function planActions(plan: AdminResult<'placement.plan'>): Offer[] {
   const approve: Offer = {
     verb: 'Approve',
     title: `Approve layout ${id}`,
-    effect: `${headline(moves, plan.minimumLeaderMoves)}. ${costText(moves)}`,
+    effect: `${headline(moves, plan.minimumLeaderMoves)}. ${costText(moves)}${moves.some(({ sizeBytes }) => sizeBytes) ? ' That is by the sizes when the plan was read.' : ''}`,
     command: ['placement', 'approve', String(id)],
     run: () => call('placement.approve', { layout: id }),
     done: `Layout ${id} is approved.`,

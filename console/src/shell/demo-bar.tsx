@@ -1,9 +1,10 @@
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import { useBrokers } from '../brokers/reads.ts';
 import { isGone, isSilent } from '../brokers/state.ts';
 import { asCallError } from '../data/rpc.ts';
-import { post } from '../data/session.ts';
+import { post, session } from '../data/session.ts';
+import { useStore } from '../data/store.ts';
 import { ignoreSecondClick } from '../ui/clicks.ts';
 import { outcome } from '../ui/confirm.tsx';
 
@@ -14,6 +15,15 @@ export const IS_DEMO = document.querySelector('meta[name="evenkeel-demo"]') !== 
 export function DemoBar(): JSX.Element {
   const brokers = useBrokers().data?.items ?? [];
   const [isBusy, setBusy] = useState(false);
+  const [scene, setScene] = useState('This is a demo.');
+  const { link } = useStore(session);
+  useEffect(() => {
+    if (link === 'live')
+      post<{ text: string }>('demo', { action: 'describe' }).then(
+        ({ text }) => setScene(text),
+        () => {},
+      );
+  }, [link]);
   const ask = (request: object): void => {
     setBusy(true);
     post<{ text: string }>('demo', request)
@@ -32,7 +42,7 @@ export function DemoBar(): JSX.Element {
   ];
   return (
     <section class="demo row" aria-label="Demo" onClickCapture={ignoreSecondClick}>
-      <span>This is a demo. Try it:</span>
+      <span>{scene} Try it:</span>
       {buttons.map(({ text, request }) => (
         <button key={text} type="button" disabled={isBusy} onClick={() => ask(request)}>
           {text}

@@ -17,12 +17,20 @@ const PATIENCE_MS = 60_000;
 const POLL_MS = 50;
 const REASON = 'the demo balances one resource at a time';
 
-/** Returns the demo of a cluster that has started. */
-export function createDemo(dev: Dev): Demo {
+const SCENE_TEXTS = {
+  lopsided: 'This is a demo.',
+  hot: 'This is a demo. About twice a minute, one broker gets most of the traffic until the planner has balanced the load.',
+  outage:
+    'This is a demo. About twice a minute, it kills every node for a few seconds. The stream clicks goes on without them, and ledger stops.',
+};
+
+/** Returns the demo of a cluster. Its buttons work once the cluster has started. */
+export function createDemo(dev: Dev, scene: keyof typeof SCENE_TEXTS, hasStarted: () => boolean): Demo {
   let isUnbalancing = false;
   return async (request) => {
-    if (request.action === 'kill') return kill(dev, request.broker);
-    if (request.action === 'start') return start(dev, request.broker);
+    if (request.action === 'describe') return SCENE_TEXTS[scene];
+    if (!hasStarted()) throw new EvenkeelError('unavailable', 'the cluster is still starting');
+    if ('broker' in request) return (request.action === 'kill' ? kill : start)(dev, request.broker);
     if (isUnbalancing) throw new EvenkeelError('refused', 'the cluster is being made lopsided already');
     isUnbalancing = true;
     return unbalance(dev).finally(() => (isUnbalancing = false));
@@ -58,19 +66,27 @@ async function unbalance(dev: Dev): Promise<string> {
   const { items: brokers } = await client.call('broker.list');
   const targets = brokers.filter((broker) => isServing(broker) && !broker.drain).map(({ id }) => id);
   const { items: resources } = await client.call('resource.list');
+  const { stops = [] } = await client.call('placement.status');
+  // The demo's pause would replace that of the user.
+  const paused = new Set(
+    stops.flatMap(({ kind, name, reason }) => (kind === 'paused' && reason !== REASON ? name : [])),
+  );
   const changed: string[] = [];
   for (const [i, { kind, name }] of resources.slice(0, MAX_RESOURCES).entries()) {
     const to = targets[i % targets.length] ?? '';
     const { items } = await client.call('shard.list', { kind, resource: name, broker: to || undefined });
     const rows = items.filter((row) => row.leader !== to && row.inSync.includes(to) && row.move === null);
-    if (rows.length === 0) continue;
     const resource = resourceKey({ kind, name });
+    if (rows.length === 0 || paused.has(resource)) continue;
     await client.call('placement.pause', { resource, forMs: PATIENCE_MS, reason: REASON });
     changed.push(resource);
     for (const row of rows.slice(0, MOVES_PER_RESOURCE)) await handOver(dev, row, { to, endMs });
   }
   if (changed.length === 0)
-    throw new EvenkeelError('refused', 'no leadership can move: that needs a second copy in sync');
+    throw new EvenkeelError(
+      'refused',
+      'no leadership can move: that needs a second copy in sync, of a resource that is not paused',
+    );
   for (const [i, resource] of changed.entries())
     await client.call('placement.pause', { resource, forMs: HOLD_MS + i * STEP_MS, reason: REASON });
   await client.call('placement.rebalance');

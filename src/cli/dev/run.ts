@@ -160,10 +160,12 @@ async function show(
     dataDirectory,
     scene,
     limitMs,
-  }: { dataDirectory: string; scene: DevOptions['scene']; limitMs: number | null },
+  }: { dataDirectory: string; scene: NonNullable<DevOptions['scene']>; limitMs: number | null },
   seen: Seen,
 ): Promise<Failure> {
   const { environment, topology, group, client, display } = dev;
+  let hasStarted = false;
+  group.demo = createDemo(dev, topology.isHot ? 'hot' : scene, () => hasStarted);
   const mustResume = await startCluster(dev);
   const play = scene === 'outage' ? outageScene(dev) : topology.isHot ? hotScene(dev) : null;
   let results = (await play?.()) ?? [];
@@ -180,7 +182,7 @@ async function show(
     await client.call('placement.policy.get');
   }
   await keepTopology(dataDirectory, { ...topology, isNew: false });
-  group.demo = createDemo(dev);
+  hasStarted = true;
   const beganAtMs = environment.clock.now();
   let restsSinceMs = beganAtMs;
   while (group.nodes.some(({ running }) => running)) {

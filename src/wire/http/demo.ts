@@ -8,7 +8,7 @@ import { idSchema } from '../rpc/schemas/common.ts';
 export const DEMO_PATH = '/demo';
 
 const requestSchema = z.union([
-  z.strictObject({ action: z.literal('unbalance') }),
+  z.strictObject({ action: z.enum(['describe', 'unbalance']) }),
   z.strictObject({ action: z.enum(['kill', 'start']), broker: idSchema }),
 ]);
 
@@ -22,5 +22,8 @@ export type Demo = (request: DemoRequest) => Promise<string>;
 export function parseDemoRequest(body: string): DemoRequest {
   const parsed = requestSchema.safeParse(parseStrictJson(body, 'the body'));
   if (parsed.success) return parsed.data;
-  throw new EvenkeelError('invalid_argument', 'give the action unbalance, or kill or start with a broker');
+  throw new EvenkeelError(
+    'invalid_argument',
+    'give the action describe or unbalance, or kill or start with a broker',
+  );
 }

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { Cluster, Process, until } from '../../support/processes/cluster.ts';
+import { Cluster, Process, rpc, until } from '../../support/processes/cluster.ts';
 import { loaded, useBrowser } from './tab.ts';
 
 const open = useBrowser(async () => {});
@@ -37,8 +37,14 @@ it('under dev, buttons make the cluster lopsided, kill a broker and start it aga
   const verdict = page.getByRole('region', { name: 'Verdict' });
   await verdict.getByText('All is well').waitFor();
 
+  const address = new URL(url).host;
+  await rpc(address, 'placement.pause', { resource: 'stream:orders', reason: 'mine' });
   await page.getByRole('button', { name: 'Make it lopsided' }).click();
+  await page.getByText('The cluster is lopsided').waitFor();
   await page.locator('.heat td.over').first().waitFor();
+  expect((await rpc(address, 'placement.status')).stops).toContainEqual(
+    expect.objectContaining({ reason: 'mine' }),
+  );
   await page.getByRole('button', { name: 'Kill b3' }).dblclick({ delay: 100 });
   await page.getByText('missing: b3').waitFor();
   await page.getByText('61 shards lack a copy').first().waitFor();
@@ -56,6 +62,7 @@ it.each([
   expect(dev.stdout).toMatch(/quorum up.*\nconsole /);
   await dev.line(/^state: level/);
   const page = await open(`${url}#/history`);
+  await page.getByRole('region', { name: 'Demo' }).getByText('About twice a minute').waitFor();
   await until('the second time', async () => again.test(dev.stdout), 120_000);
   await page.getByText(seen).first().waitFor();
 });
