@@ -64,5 +64,5 @@ it.each([
   const page = await open(`${url}#/history`);
   await page.getByRole('region', { name: 'Demo' }).getByText('About twice a minute').waitFor();
   await until('the second time', async () => again.test(dev.stdout), 120_000);
-  await page.getByText(seen).first().waitFor();
+  await page.getByText(seen).filter({ visible: true }).first().waitFor();
 });

@@ -175,18 +175,15 @@ it('a view that cannot be read does not keep the rows of the one before it', asy
 });
 
 it('the plan of a file with a resource that has no assignments shows where its shards would go', async () => {
-  const file = JSON.parse(FILE);
-  const resources = [...file.resources, { name: 'new', shards: 6, replicationFactor: 3 }];
-  writeFileSync(
-    join(directory, 'new.json'),
-    JSON.stringify({ ...file, resources, policy: { paused: true } }),
-  );
+  const old = skewed({ name: 'old', brokers: BROKERS, leaders: [1, 1, 1, 1, 1, 1], replicationFactor: 1 });
+  const file = clusterFile(BROKERS, [old]);
+  const resources = [...file.resources, { name: 'new', shards: 12, replicationFactor: 1 }];
+  writeFileSync(join(directory, 'new.json'), JSON.stringify({ ...file, resources }));
   const unplaced = new Process(['console', '-f', join(directory, 'new.json')]);
   onTestFinished(async () => void (await unplaced.kill()));
   const page = await open(`${await unplaced.line(/^http:/)}#/plan`);
   const after = page.getByRole('table', { name: 'After' });
-  const leaders = async () => (await countsOf(after, 'All leaders')).reduce((sum, count) => sum + count, 0);
-  await expect.poll(leaders, PATIENT).toBe(24);
+  await expect.poll(() => countsOf(after, 'All leaders'), PATIENT).toEqual([3, 3, 3, 3, 3, 3]);
 });
 
 it('a large heat map draws only the cells near the view, and has the right cells and names in its far corner', async () => {

@@ -20,7 +20,7 @@ async function mostReadsInATurn(view, absent = []) {
   });
   const clock = {
     now: () => 0,
-    defer(callback) {
+    defer(callback: () => void) {
       reads = 0;
       setImmediate(callback);
     },

@@ -48,7 +48,9 @@ it('a new Raft leader does not call the shards of an owner served that it has ne
   await world.until('a new leader', () => world.leader(others) !== undefined);
   await world.advance(2_000);
   const { conditions = {} } = await world.call('shard.list', { resource: 'jobs' });
-  expect(Object.values(conditions)).toMatchObject(Array(4).fill({ condition: 'unknown' }));
+  expect(Object.values(conditions)).toMatchObject(
+    Array.from({ length: 4 }, () => ({ condition: 'unknown' })),
+  );
 });
 
 describe('every surface says the same', () => {
