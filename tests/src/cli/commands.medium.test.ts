@@ -241,7 +241,7 @@ n1  127.0.0.1:7501  yes
       '[+] moves: no move keeps failing',
       '[+] paused: placement is not paused',
       '[+] placement: no shard waits for free capacity or for a broker',
-      '[+] names: Note: b2, b3 have no zone, although other brokers have one',
+      '[!] names: Note: b2, b3 have no zone, although other brokers have one',
       '[+] zones: every shard keeps its zone policy',
       'unhealthy',
       '',
