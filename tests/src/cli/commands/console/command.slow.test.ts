@@ -53,7 +53,19 @@ async function show(file: string) {
 const offline = async (words: string[], files: Record<string, string> = FILES) =>
   JSON.parse((await runCli([...words, '-o', 'json'], { files })).out);
 
-it.each(Object.keys(FILES))(
+it('the console of a file without assignments has the cluster that a simulation makes of it', async () => {
+  const { client } = await show('unplaced.json');
+  const { phases } = await offline(['simulate', '-f', 'unplaced.json']);
+  expect(phases[0].cluster.assignments).not.toEqual([]);
+  expect((await client.call('export')).cluster.assignments).toEqual(phases[0].cluster.assignments);
+  expect(await client.call('placement.plan')).toMatchObject({
+    moves: [],
+    steps: [],
+    levels: phases[0].levels,
+  });
+});
+
+it.each(Object.keys(FILES).filter((file) => file !== 'unplaced.json'))(
   'the console of %s has the plan and the simulation of that file',
   async (file) => {
     const { client } = await show(file);
