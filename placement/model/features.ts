@@ -180,7 +180,11 @@ export const FEATURES = {
   },
   drainEnds: {
     since: 9,
-    changes: 'the event `drain_finished`, and no event `policy_changed` for storing the default of a key',
+    changes: 'the event `drain_finished`',
+  },
+  unrecordedDefault: {
+    since: 9,
+    changes: 'storing the default of `dampAfterDowns` causes no event `policy_changed`',
   },
   failedCopies: {
     since: 9,

@@ -32,7 +32,7 @@ export function* rowChanges({ changes, state }: Written): Iterable<Fact> {
     } else if (change.kind === 'resourceRemoved') {
       yield { event: 'resource_deleted', resource: change.resource };
     } else if (change.kind === 'policy') {
-      const shown = hasFeature(state, 'drainEnds') ? withDampingDefault : policyOfLog;
+      const shown = hasFeature(state, 'unrecordedDefault') ? withDampingDefault : policyOfLog;
       const fields = ofPolicy(change.previous && shown(change.previous), shown(change.policy));
       if (fields.length > 0) yield { event: 'policy_changed', detail: ['fields', ...fields] };
     }
