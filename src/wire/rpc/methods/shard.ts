@@ -127,7 +127,9 @@ const list = defineRead({
       .min(1)
       .max(MAX_SEARCH_CHARS)
       .optional()
-      .describe('only shards whose key contains this text, in any letter case'),
+      .describe(
+        'only shards whose key contains this text, in any letter case. The prefix `stream:` counts only if the text has a colon',
+      ),
     top: z
       .enum(['load', 'sizeBytes'])
       .optional()

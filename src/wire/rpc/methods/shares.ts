@@ -32,7 +32,9 @@ const shares = defineRead({
       .min(1)
       .max(MAX_SEARCH_CHARS)
       .optional()
-      .describe('only resources whose key contains this text, in any letter case'),
+      .describe(
+        'only resources whose key contains this text, in any letter case. The prefix `stream:` counts only if the text has a colon',
+      ),
     resource: resourceKeySchema.optional().describe('only this resource, such as `orders` or `cache:kv`'),
     offset: counterSchema.default(0).describe('leave out this many rows'),
     limit: z.int().min(0).max(MAX_PAGE_ROWS).default(50).describe('the most rows to return'),
