@@ -18,6 +18,7 @@ export const FIRST_RELEASES = {
   7: '0.8.0',
   8: '0.10.0',
   9: '0.11.0',
+  10: '0.12.0',
 } as const;
 
 /**
