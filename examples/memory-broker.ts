@@ -26,7 +26,8 @@ const storage: BrokerStorage = {
 
 const [id = process.env['EVENKEEL_ID'] ?? 'm1', clusterId = 'dev'] = process.argv.slice(2);
 // `dataApi` serves `evenkeel broker append` and `broker read`. An API of your own calls `broker.append` and `broker.read`.
-const broker = await startBroker({ id, clusterId, storage, dataApi: true });
+// Nothing here answers from `storage` itself, so `confirmsReads` holds, and a failover need not wait for the lease.
+const broker = await startBroker({ id, clusterId, storage, dataApi: true, confirmsReads: true });
 
 // `evenkeel broker check` asks what it serves.
 if (process.env['EVENKEEL_CHECK'])

@@ -6,7 +6,9 @@ import { Retention } from './retention.ts';
 
 /** How one reference broker runs: its registration, its addresses, its data directory and what it runs on. */
 export interface ReferenceBrokerOptions
-  extends Omit<ReplicatedBrokerOptions, 'storage' | 'dataApi' | 'onOpenedEmpty'>, DirectoryStorageOptions {
+  extends
+    Omit<ReplicatedBrokerOptions, 'storage' | 'dataApi' | 'confirmsReads' | 'onOpenedEmpty'>,
+    DirectoryStorageOptions {
   /** Records appended to a shard that opens empty, so that a demonstration has something to copy; 0 for none. */
   readonly seedRecords: number;
   /** Trims each copy to about this many bytes of records. By default it keeps all. */
@@ -27,6 +29,8 @@ export class ReferenceBroker extends ReplicatedBroker {
         retention?.enforce(this);
       },
       dataApi: true,
+      // Its only API is the kit's, which confirms every read.
+      confirmsReads: true,
       onOpenedEmpty: (opened) => unawaited(seed(opened, options.seedRecords)),
     });
   }

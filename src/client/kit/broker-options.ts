@@ -66,6 +66,7 @@ export interface ReplicatedBrokerOptions extends Partial<BrokerSettings> {
    */
   readonly controlNet?: Net;
   readonly reportDeath?: boolean | undefined;
+  readonly confirmsReads?: boolean | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: BrokerLog;

@@ -192,7 +192,7 @@ export class BrokerParts {
       token,
       clusterId,
       nonExclusive: true,
-      confirmsReads: true,
+      confirmsReads: this.#options.confirmsReads,
       lostLeaders: () => this.keeper.lostLeaders(),
       reportDeath: this.#options.reportDeath ?? true,
       unserved: () => stalledAmong(this.keeper.led, space.fullForMs()),

@@ -30,6 +30,11 @@ export interface BrokerOptions extends ConnectionOptions {
    * outlive the process, as in a child process.
    */
   readonly reportDeath?: boolean | undefined;
+  /**
+   * With `true`, you promise that every answer about a shard's records comes from `read`, or follows a `read` that began after the
+   * request arrived. The shards of a lost broker then fail over without waiting for its lease. It is `false` by default.
+   */
+  readonly confirmsReads?: boolean | undefined;
   readonly storage: BrokerStorage;
   /**
    * Where the broker listens for other brokers; `127.0.0.1:0` by default. An address beyond loopback needs
@@ -96,6 +101,7 @@ const RULES: Rules<BrokerOptions> = {
   copyTls: { expected: 'require or accept', accepts: (value) => value === 'require' || value === 'accept' },
   insecure: FLAG,
   dataApi: FLAG,
+  confirmsReads: FLAG,
   maxShards: wholeNumber(0),
   copyRate: wholeNumber(1),
   copyBytesPerSecond: wholeNumber(1_024),

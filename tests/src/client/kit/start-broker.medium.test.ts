@@ -122,6 +122,35 @@ describe("brokers on the kit, with an author's storage", () => {
     });
   });
 
+  /** Cuts the leader of three copies off, and returns whether it still lists its shard when its successor acknowledges. */
+  async function overlapsWithSuccessor(options: Partial<BrokerOptions>) {
+    const all: Started[] = [];
+    for (const id of ['b1', 'b2', 'b3']) all.push(await start(id, new MemoryStorage(), options));
+    await w.write({ type: 'createResource', resource: resource('orders', 1, { replicationFactor: 3 }) });
+    await w.until('three copies', () => row()?.state === 'active' && row()?.inSync.length === 3);
+    await w.advance(10_000);
+    const leader = () => all.find(({ id }) => id === row()?.leader)!;
+    const old = leader();
+    for (const other of ['n1', 'b1', 'b2', 'b3'].filter((id) => id !== old.id)) {
+      w.network.breakConnections(old.id, other);
+      w.network.setCut(old.id, other, true);
+      w.network.setCut(other, old.id, true);
+    }
+    await w.until('a successor', () => leader() !== old && row()?.state === 'active');
+    await w.advance(100);
+    const lists = old.shards().length > 0;
+    await append(leader(), 'a');
+    return lists;
+  }
+
+  it('list no shard that a successor serves, by default', async () => {
+    expect(await overlapsWithSuccessor({})).toBe(false);
+  });
+
+  it('fail over before the lease ends with `confirmsReads`', async () => {
+    expect(await overlapsWithSuccessor({ confirmsReads: true })).toBe(true);
+  });
+
   it('name a wrong option of an append', async () => {
     const [leader] = await pair();
     await expect(
