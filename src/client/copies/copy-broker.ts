@@ -1,33 +1,28 @@
-import { settingsOf, type BrokerSettings } from '../../../placement/model/broker/broker.ts';
+import type { BrokerSettings } from '../../../placement/model/broker/broker.ts';
 import { addressOf } from '../../../placement/model/shard/copy-facts.ts';
 import { EvenkeelError } from '../../errors.ts';
-import { logGiveUp } from '../../platform/give-up.ts';
 import type { Random } from '../../platform/random.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { asError } from '../../platform/thrown.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import { sleep } from '../../platform/waits.ts';
-import type { BrokerAnswers, DiscardMessage, Inventory } from '../../protocol/index.ts';
+import type { DiscardMessage, Inventory } from '../../protocol/index.ts';
 import type { Connecting } from '../connecting/connection-options.ts';
-import { AwakeClock } from '../replica/awake-clock.ts';
-import { Confirmer } from '../replica/confirmer.ts';
-import { CopyReporter, type PositionOf } from '../replica/copy-reporter.ts';
+import type { PositionOf } from '../replica/copy-reporter.ts';
 import { DiscardQuestions } from '../replica/discard-questions.ts';
 import { inventoryOf, knownIn } from '../replica/inventory.ts';
 import type { Leadership } from '../replica/leadership.ts';
 import type { BrokerLog } from '../replica/log.ts';
-import { leaveCluster, membershipHandlers, RENEWAL_WARNING, type Joining } from '../replica/membership.ts';
-import { Reporter } from '../replica/reporter.ts';
-import { adaptStoreCount, storeIdCheck } from '../replica/store-count.ts';
-import { UncomparedCopies } from '../replica/uncompared.ts';
-import { BrokerClient } from '../session/broker-client.ts';
+import { Member, type Layer } from '../replica/member.ts';
+import type { Joining } from '../replica/membership.ts';
+import type { BrokerClient } from '../session/broker-client.ts';
 import { SHARDS_PER_REQUEST } from '../session/broker-connection.ts';
 import type { ViewUpdate } from '../session/broker-view.ts';
-import { LoadReporter } from '../session/load-reporter.ts';
 import { SendQueue } from '../session/send-queue.ts';
 import { errorLineOf } from '../session/unserved-report.ts';
 import { setAside } from './before-following.ts';
 import { asLogPosition } from './comparison.ts';
+import { CopyProber } from './copy-prober.ts';
 import type { Copy } from './copy.ts';
 import { NO_POSITION, type CopyDirectory, type Entry } from './directory.ts';
 import type { LedCopy } from './led-copy.ts';
@@ -48,23 +43,16 @@ interface Surroundings {
   readonly joining: Joining;
 }
 
-/** A running broker of `manageCopies`: its session with the cluster, wired to its copies. */
+/** A running broker of `manageCopies`: its membership of the cluster, wired to its copies. */
 export class CopyBroker<C extends Copy> {
-  readonly client: BrokerClient;
+  readonly member: Member<Leadership>;
+  readonly #client: BrokerClient;
   readonly #id: string;
   readonly #around: Surroundings;
-  readonly #awake: AwakeClock;
   readonly #host: CopyHost<C>;
   readonly #copies = new Map<string, ManagedCopy<C>>();
-  readonly #led = new Map<string, Leadership>();
-  readonly #reporter: Reporter;
-  readonly #confirmer: Confirmer;
-  readonly #copyReporter: CopyReporter;
-  readonly #loads: LoadReporter;
   readonly #addresses: SendQueue;
-  readonly #checkStoreId: () => void;
   readonly #leaseEnd: ResettableTimer;
-  #term = 0;
   #hadLease = false;
   /** Whether an update came while the view was too old to act on. */
   #hasMissed = true;
@@ -75,43 +63,50 @@ export class CopyBroker<C extends Copy> {
   #stopping: Promise<void> | null = null;
 
   constructor(options: CopiesOptions<C>, around: Surroundings) {
-    const { id, open, answerMs = DEFAULT_LIMITS.answerMs, roleMs = DEFAULT_LIMITS.roleMs } = options;
-    const { directory, log } = around;
-    const { clock } = around.connecting;
+    const {
+      id,
+      clusterId,
+      open,
+      answerMs = DEFAULT_LIMITS.answerMs,
+      roleMs = DEFAULT_LIMITS.roleMs,
+    } = options;
+    const { connecting, random, directory, log, joining } = around;
+    const { clock } = connecting;
     this.#id = id;
     this.#around = around;
-    const client = (this.client = this.#newClient(options));
-    this.#awake = new AwakeClock(clock);
+    this.member = new Member(
+      {
+        id,
+        clusterId,
+        connecting,
+        random,
+        log,
+        addresses: options.addresses ?? {},
+        settings: options as Partial<BrokerSettings>,
+        labels: options.labels,
+        store: { identity: directory.identity, seen: directory.seen, records: directory },
+        onLease: joining.onLease,
+        onTrouble: joining.onTrouble,
+        fail: this.#fail,
+      },
+      this.#layer(options.reportDeath, answerMs),
+    );
+    const { client, awake, uncompared, reporter } = this.member;
+    this.#client = client;
     this.#leaseEnd = new ResettableTimer(clock);
-    this.#reporter = new Reporter(client, clock, this.#led);
-    this.#confirmer = new Confirmer(client, clock, this.#led);
-    this.#copyReporter = new CopyReporter(client, () => this.#positionOf);
     this.#addresses = new SendQueue(client, clock, (shards) => this.#sendAddresses(shards));
-    this.#checkStoreId = storeIdCheck(id, client, directory.identity, this.#fail);
-    this.#loads = new LoadReporter({
-      clock,
-      served: () =>
-        this.#served().map(([{ entry, sizeBytes }, leadership]) => ({
-          shard: entry.shard,
-          leadership,
-          sizeBytes,
-        })),
-      send: (loads) => client.reportLoads(loads),
-      onRefused: ({ code, message }) => log.warn({ code }, `loads are not reported: ${message}`),
-    });
-    directory.identity.onRenewal = () => log.warn({}, RENEWAL_WARNING);
     this.#host = {
       self: id,
-      clock: this.#awake,
+      clock: awake,
       log,
       limits: { answerMs, roleMs },
       client,
       directory,
       open,
-      uncompared: new UncomparedCopies(id, directory.identity.stoppedCleanly),
+      uncompared,
       questions: new DiscardQuestions(client, clock),
       onLeadership: (shard, leadership) => this.#noteLeadership(shard, leadership),
-      onChange: (shard) => this.#reporter.changed(shard),
+      onChange: (shard) => reporter.changed(shard),
       onOpened: (shard) => this.#addresses.add(shard),
     };
   }
@@ -119,7 +114,7 @@ export class CopyBroker<C extends Copy> {
   /** Opens the copies that the directory has, and connects to the cluster meanwhile. */
   start(): void {
     for (const entry of this.#around.directory.entries.values()) this.#manage(entry);
-    this.client.start();
+    this.#client.start();
   }
 
   shards(): { readonly shard: string; readonly epoch: number }[] {
@@ -130,7 +125,7 @@ export class CopyBroker<C extends Copy> {
     // No write may be newer than the stored position in the cluster's history.
     const flushed = this.#around.directory.seen.flush();
     if (flushed !== null) await flushed;
-    const row = this.client.view.named(name);
+    const row = this.#client.view.named(name);
     const managed = row && this.#copies.get(row.shard);
     const led = managed && this.#servedBy(managed);
     if (!led) {
@@ -138,27 +133,18 @@ export class CopyBroker<C extends Copy> {
       const message = `broker ${this.#id} does not lead ${name} now; resolve its leader and retry`;
       throw new EvenkeelError('unavailable', message, { ...owner });
     }
-    this.#loads.add(led, 1);
-    return led.run(() => work(managed.copy!, led.row.epoch));
+    this.member.loads.add(led, 1);
+    return led.run(() => work(managed.engine!.copy, led.row.epoch));
   }
 
   async close(timeoutMs: number | undefined): Promise<void> {
     if (this.#stopping !== null) return this.#stopping;
-    const { gaveUp = [] } = await this.client.close({ timeoutMs, quiesce: this.#quiesce });
-    for (const error of gaveUp) logGiveUp(this.#around.log, error);
+    await this.member.close(timeoutMs);
     await this.stop();
   }
 
   async leave(drain: boolean): Promise<void> {
-    const { connecting, log } = this.#around;
-    const isRunning = (): boolean => this.#stopping === null;
-    await leaveCluster(this.client, {
-      drain,
-      clock: connecting.clock,
-      log,
-      quiesce: this.#quiesce,
-      isRunning,
-    });
+    await this.member.leave(drain);
     await this.stop();
   }
 
@@ -169,11 +155,10 @@ export class CopyBroker<C extends Copy> {
 
   async #stop(reason: Error | null): Promise<void> {
     const { directory, joining } = this.#around;
-    this.client.stop();
-    this.#loads.close();
+    this.member.stop();
     this.#leaseEnd.clear();
     await Promise.all([this.#upkeep, ...Array.from(this.#copies.values(), (copy) => copy.stop())]);
-    this.#awake.close();
+    this.member.awake.close();
     await directory.close(reason === null && this.#host.uncompared.isEmpty);
     joining.onStopped(reason);
   }
@@ -209,11 +194,12 @@ export class CopyBroker<C extends Copy> {
   }
 
   #follow(shard: string): void {
-    const { view, isViewCurrent } = this.client;
+    const { view, isViewCurrent } = this.#client;
     const row = view.assignments.get(shard);
     const copy = this.#copies.get(shard);
     // An active row proves nothing about an engine that has failed since it confirmed.
-    const hasFailedSince = row?.leader === this.#id && row.inSync.includes(this.#id) && !this.#led.has(shard);
+    const hasFailedSince =
+      row?.leader === this.#id && row.inSync.includes(this.#id) && !this.member.led.has(shard);
     if (isViewCurrent && !hasFailedSince) this.#host.uncompared.noteRow(shard, row);
     copy?.wake();
     this.#addresses.add(shard);
@@ -223,31 +209,31 @@ export class CopyBroker<C extends Copy> {
   }
 
   #update(update: ViewUpdate): void {
-    const { view, isViewCurrent } = this.client;
+    const { view, isViewCurrent } = this.#client;
     const isAll = update.kind === 'all' || this.#hasMissed || update.brokers.length > 0;
     this.#hasMissed = !isViewCurrent;
     if (isViewCurrent) this.#host.uncompared.begin(view.assignments.values());
     for (const shard of isAll ? new Set([...this.#copies.keys(), ...view.assignments.keys()]) : update.shards)
       this.#follow(shard);
-    this.#checkStoreId();
   }
 
   #noteLeadership(shard: string, leadership: Leadership | null): void {
-    if (leadership === null) return void this.#led.delete(shard);
-    this.#led.set(shard, leadership);
-    if (leadership.row.state === 'assigning') this.#confirmer.opened(shard);
-    this.#reporter.changed(shard);
+    const { led, confirmer, reporter } = this.member;
+    if (leadership === null) return void led.delete(shard);
+    led.set(shard, leadership);
+    if (leadership.row.state === 'assigning') confirmer.opened(shard);
+    reporter.changed(shard);
   }
 
   #sendAddresses(shards: readonly string[]): Promise<void> | null {
     const addresses = shards.flatMap((shard) => {
       const managed = this.#copies.get(shard);
-      const row = managed && rowOf(this.client, managed.entry);
-      const address = managed?.condition.isLoading === false ? managed.copy?.address : undefined;
+      const row = managed && rowOf(this.#client, managed.entry);
+      const address = managed?.condition.isLoading === false ? managed.engine?.copy.address : undefined;
       return row && address !== undefined && addressOf(row, this.#id) !== address ? { shard, address } : [];
     });
     if (addresses.length === 0) return null;
-    return this.client.reportAddresses(addresses).catch((error: unknown) => {
+    return this.#client.reportAddresses(addresses).catch((error: unknown) => {
       // Without addresses no copy could follow another.
       if (!(error instanceof EvenkeelError) || error.code !== 'upgrade_required') throw error;
       this.#fail(error);
@@ -264,33 +250,24 @@ export class CopyBroker<C extends Copy> {
     };
   };
 
-  #beat({ term, loadReportMs }: BrokerAnswers['heartbeat']): void {
-    const isNewTerm = term !== this.#term;
-    this.#term = term;
-    this.#noteLease();
-    this.#reporter.beat(isNewTerm);
-    this.#copyReporter.beat(isNewTerm);
-    this.#confirmer.beat();
+  #beat(): void {
     this.#addresses.flushSoon();
     this.#host.questions.beat();
-    this.#loads.beat(loadReportMs);
     this.#upkeep ??= this.#keepUp().finally(() => (this.#upkeep = null));
   }
 
   /** Lets the leaders stand by at the end of the lease, and lead again with a new one. */
   #noteLease(): void {
-    const hasLease = this.client.hasLease();
+    const hasLease = this.#client.hasLease();
     if (hasLease !== this.#hadLease) for (const copy of this.#copies.values()) copy.wake();
     this.#hadLease = hasLease;
-    if (!hasLease) return;
-    this.#leaseEnd.set(() => this.#noteLease(), this.client.leaseLeftMs + 1);
-    this.#around.joining.onLease();
+    if (hasLease) this.#leaseEnd.set(() => this.#noteLease(), this.#client.leaseLeftMs + 1);
   }
 
   /** Runs only after an answered heartbeat, so nothing is deleted while the cluster refuses the broker. */
   async #keepUp(): Promise<void> {
     const { directory, log } = this.#around;
-    if (this.client.isViewCurrent) directory.known = knownIn(this.client.view);
+    if (this.#client.isViewCurrent) directory.known = knownIn(this.#client.view);
     try {
       this.#freeBytes = await directory.freeBytes();
       await directory.aside.deleteOld();
@@ -300,14 +277,14 @@ export class CopyBroker<C extends Copy> {
       if (errorLineOf(error) !== this.#upkeepError) log.warn({}, (this.#upkeepError = errorLineOf(error)));
     }
     // A failure is ignored, since the next heartbeat sends the report again.
-    this.client.reportKept(directory.aside.kept).catch(() => {});
+    this.#client.reportKept(directory.aside.kept).catch(() => {});
   }
 
   /** Returns the copies with records, once each has shown its position or has failed. */
   async #discards(): Promise<DiscardMessage[]> {
     const isLoading = (): boolean => [...this.#copies.values()].some(({ condition }) => condition.isLoading);
     for (const copy of this.#copies.values()) copy.wake();
-    while (this.#stopping === null && isLoading()) await sleep(this.#awake, LOADED_POLL_MS);
+    while (this.#stopping === null && isLoading()) await sleep(this.member.awake, LOADED_POLL_MS);
     return Array.from(this.#copies.values(), ({ asDiscard }) => asDiscard);
   }
 
@@ -317,7 +294,7 @@ export class CopyBroker<C extends Copy> {
       resourceRevision,
       lastEpoch: end === 0 ? 0 : lastEpoch,
     }));
-    const { view } = this.client;
+    const { view } = this.#client;
     return inventoryOf(view.revision > 0 ? knownIn(view) : this.#around.directory.known, copies);
   }
 
@@ -337,41 +314,35 @@ export class CopyBroker<C extends Copy> {
       await this.#keep(await ask(copies.slice(at, at + SHARDS_PER_REQUEST)));
   }
 
-  #newClient(options: CopiesOptions<C>): BrokerClient {
-    const { id, clusterId, addresses = {}, labels, reportDeath } = options;
-    const { connecting, random, log, directory, joining } = this.#around;
-    const store = { identity: directory.identity, seen: directory.seen, records: directory };
-    return new BrokerClient({
-      ...connecting,
-      random,
-      clusterId,
-      reportDeath,
-      registration: {
-        id,
-        addresses,
-        ...settingsOf(options as Partial<BrokerSettings>),
-        ...(labels && { labels }),
-      },
-      store: adaptStoreCount(store, {
+  #layer(reportDeath: boolean | undefined, answerMs: number): Layer {
+    return {
+      prober: new CopyProber(() => this.#client, this.#copies, answerMs),
+      restoring: {
         inventory: () => this.#inventory(),
         keep: (shards) => this.#keep(shards),
         replaced: (ask) => this.#keepDisplaced(ask),
-      }),
-      freeBytes: () => this.#freeBytes,
-      copyStates: () => [...this.#copies.values()].flatMap(({ status }) => status ?? []),
-      unserved: () =>
-        this.#served().flatMap(([, { row, stalledForMs: forMs }]) =>
-          forMs < STALLED_MS ? [] : { shard: row.shard, cause: 'appends_stall' as const, forMs },
-        ),
-      handlers: {
-        onRegistered: (incarnation, resumed) => {
-          log.info({ incarnation, resumed }, 'registered');
-          this.#update({ kind: 'all' });
-        },
-        onView: (update) => this.#update(update),
-        onHeartbeat: (answer) => this.#beat(answer),
-        ...membershipHandlers({ id, log, onTrouble: joining.onTrouble, fail: (error) => this.#fail(error) }),
       },
-    });
+      session: {
+        reportDeath,
+        freeBytes: () => this.#freeBytes,
+        copyStates: () => [...this.#copies.values()].flatMap(({ status }) => status ?? []),
+        unserved: () =>
+          this.#served().flatMap(([, { row, stalledForMs: forMs }]) =>
+            forMs < STALLED_MS ? [] : { shard: row.shard, cause: 'appends_stall' as const, forMs },
+          ),
+      },
+      positions: () => this.#positionOf,
+      served: () =>
+        this.#served().map(([{ entry, sizeBytes }, leadership]) => ({
+          shard: entry.shard,
+          leadership,
+          sizeBytes,
+        })),
+      quiesce: this.#quiesce,
+      onRegistered: () => this.#update({ kind: 'all' }),
+      onView: (update) => this.#update(update),
+      onHeartbeat: () => this.#noteLease(),
+      onBeat: () => this.#beat(),
+    };
   }
 }

@@ -3,7 +3,7 @@ import { createSystemRandom } from '../../platform/random.ts';
 import { resolveConnecting } from '../connecting/connection-options.ts';
 import { checkOptions, FLAG, wholeNumber } from '../connecting/option-checks.ts';
 import { createWarningLog } from '../replica/log.ts';
-import { Joining, whyCopiesAreNotReady } from '../replica/membership.ts';
+import { Joining } from '../replica/membership.ts';
 import { checkWork } from '../worker/options.ts';
 import { CopyBroker } from './copy-broker.ts';
 import type { Copy } from './copy.ts';
@@ -84,8 +84,7 @@ export async function manageCopiesOn<C extends Copy>(
       return broker.run(shard, work);
     },
     shards: () => broker.shards(),
-    whyNotReady: () =>
-      broker.client.hasLease() ? whyCopiesAreNotReady(id, broker.client) : 'the broker has no lease',
+    whyNotReady: () => broker.member.whyNotReady(),
     async close(how = {}) {
       checkOptions('close', how, { timeoutMs: wholeNumber(0, MAX_STOPPING_MS) });
       await (closing ??= broker.close(how.timeoutMs));

@@ -88,8 +88,8 @@ export class ManagedCopy<C extends Copy> {
     this.ended = Promise.resolve().then(() => this.#loop());
   }
 
-  get copy(): C | null {
-    return this.#engine?.copy ?? null;
+  get engine(): Engine<C> | null {
+    return this.#engine;
   }
 
   /** The leadership, if the copy may serve or drain at this moment. */

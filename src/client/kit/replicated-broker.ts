@@ -1,10 +1,8 @@
 import { EvenkeelError } from '../../errors.ts';
-import { logGiveUp } from '../../platform/give-up.ts';
 import { CLOSE } from '../../platform/net/close-codes.ts';
 import type { Listener, Route } from '../../platform/net/net.ts';
 import { Semaphore } from '../../platform/semaphore.ts';
 import { asError } from '../../platform/thrown.ts';
-import { leaveCluster, whyCopiesAreNotReady } from '../replica/membership.ts';
 import type { CloseOptions } from '../session/shutdown.ts';
 import type { LocalCopy, ReplicatedBrokerOptions } from './broker-options.ts';
 import { BrokerParts } from './broker-parts.ts';
@@ -101,16 +99,7 @@ export class ReplicatedBroker {
   async close(options: Pick<CloseOptions, 'timeoutMs'> = {}): Promise<void> {
     const parts = this.#parts;
     if (parts === null) return;
-    const {
-      stillLed,
-      leaseEnded,
-      gaveUp = [],
-    } = await parts.client.close({ ...options, quiesce: parts.quiesce });
-    parts.warnOfStranded();
-    this.#gaveUp = gaveUp;
-    for (const error of gaveUp) logGiveUp(this.#options.log, error);
-    const level = leaseEnded && stillLed.length === 0 ? 'info' : 'warn';
-    this.#options.log[level]({ stillLed: stillLed.length, leaseEnded }, 'shut down');
+    this.#gaveUp = await parts.member.close(options.timeoutMs);
     await this.stop();
   }
 
@@ -131,7 +120,7 @@ export class ReplicatedBroker {
     parts.close();
     for (const source of [...this.#sources]) source.close(CLOSE.draining, 'the broker stops');
     await listener.close();
-    await store.close({ isClean: !this.#hasFailed && parts.uncompared.isEmpty });
+    await store.close({ isClean: !this.#hasFailed && parts.member.uncompared.isEmpty });
   }
 
   /**
@@ -141,11 +130,7 @@ export class ReplicatedBroker {
    * @param options.drain Whether to wait until the cluster has moved every shard away.
    */
   async leave(options: { readonly drain: boolean }): Promise<void> {
-    const { clock, log } = this.#options;
-    const parts = this.#parts;
-    const isRunning = (): boolean => this.#parts !== null;
-    if (parts !== null)
-      await leaveCluster(parts.client, { ...options, clock, log, quiesce: parts.quiesce, isRunning });
+    await this.#parts?.member.leave(options.drain);
     await this.stop();
   }
 
@@ -164,12 +149,7 @@ export class ReplicatedBroker {
    * are still moving to it do not count.
    */
   whyNotReady(): string | null {
-    const client = this.#parts?.client;
-    const rows = [...(client?.view.assignments.values() ?? [])];
-    const needsNone = rows.length > 0 && rows.every(({ exclusive }) => exclusive === false);
-    if (client === undefined || !(client.hasLease() || (needsNone && client.mayServeWithoutLease)))
-      return 'the broker has no lease';
-    return whyCopiesAreNotReady(this.#options.id, client);
+    return this.#parts === null ? 'the broker has no lease' : this.#parts.member.whyNotReady();
   }
 
   /** The ids of the shards that `shards` lists. */

@@ -31,6 +31,8 @@ export interface ShardKeeperOptions {
   readonly discards: Pick<Discards, 'mustKeep' | 'drop'>;
   readonly catalog: Pick<Catalog, 'noteAcknowledged' | 'acknowledgedEnd'>;
   readonly view: BrokerView;
+  /** The map in which the keeper lists the leaderships. */
+  readonly led?: Map<string, LedShard>;
   /** Without it, the broker vouches for every copy. */
   readonly uncompared?: UncomparedCopies;
   readonly copyRate: number;
@@ -69,7 +71,7 @@ export interface ShardKeeperOptions {
  * the leaders of its other copies, and drops copies that are no longer assigned.
  */
 export class ShardKeeper {
-  readonly led = new Map<string, LedShard>();
+  readonly led: Map<string, LedShard>;
   /** Times the disk reads that the followers of the led shards wait for. */
   readonly reads: SyncTimes;
   readonly gone: GoneFollowers;
@@ -95,6 +97,7 @@ export class ShardKeeper {
 
   constructor(options: ShardKeeperOptions) {
     this.#options = options;
+    this.led = options.led ?? new Map();
     this.reads = new SyncTimes(options.clock);
     this.gone = new GoneFollowers(options.clock);
     this.#budget = new CopyBudget(options.clock, options.copyBytesPerSecond);

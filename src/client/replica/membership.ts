@@ -1,14 +1,11 @@
-// How a broker with copies joins the cluster, when it gives up, and how it leaves.
+// How a broker with copies joins the cluster, and when it gives up.
 import { EvenkeelError, type ErrorCode } from '../../errors.ts';
 import type { Clock } from '../../platform/clock.ts';
-import { sleep, within } from '../../platform/waits.ts';
+import { within } from '../../platform/waits.ts';
 import type { BrokerClientHandlers } from '../session/broker-client-options.ts';
-import type { BrokerClient } from '../session/broker-client.ts';
 import type { BrokerLog } from './log.ts';
 
 const DEFAULT_JOIN_MS = 10_000;
-/** How often a broker that drains before it leaves asks whether it is empty, ms. */
-const LEAVE_POLL_MS = 500;
 
 /**
  * The refusals of a registration that a retry cannot cure. An operator has to change the broker's options or
@@ -21,10 +18,7 @@ const PERMANENT_REFUSALS: ReadonlySet<ErrorCode> = new Set([
   'wrong_cluster',
 ]);
 
-export const RENEWAL_WARNING =
-  'the data directory is older than the one this broker last registered with: it copies all its shards again';
-
-interface Member {
+interface Joiner {
   readonly id: string;
   readonly log: BrokerLog;
   readonly onTrouble: ((error: EvenkeelError) => void) | undefined;
@@ -33,7 +27,7 @@ interface Member {
 }
 
 /** Returns the handlers that stop a broker once the cluster has refused or replaced it for good. */
-export function membershipHandlers({ id, log, onTrouble, fail }: Member): BrokerClientHandlers {
+export function membershipHandlers({ id, log, onTrouble, fail }: Joiner): BrokerClientHandlers {
   return {
     onRetry: (error) => onTrouble?.(error),
     onRefused(error) {
@@ -75,35 +69,5 @@ export class Joining {
       const { code, message, data } = this.#trouble;
       return new EvenkeelError(code, `broker ${id} could not join within ${timeoutMs} ms: ${message}`, data);
     });
-  }
-}
-
-/** Returns why a broker that may serve is not ready, or `null` if its copies are in sync. Copies that are moving to it do not count. */
-export function whyCopiesAreNotReady(id: string, { view, isViewCurrent }: BrokerClient): string | null {
-  if (!isViewCurrent) return 'the broker does not know its shards yet';
-  const rows = [...view.assignments.values()];
-  const behind = rows.filter(({ inSync, move }) => !inSync.includes(id) && move?.to !== id);
-  return behind.length === 0 ? null : `copies not in sync: ${behind.length} of ${rows.length}`;
-}
-
-interface Leaving {
-  readonly drain: boolean;
-  readonly clock: Clock;
-  readonly log: BrokerLog;
-  readonly quiesce: () => boolean;
-  readonly isRunning: () => boolean;
-}
-
-/** Asks the cluster to let the broker leave, for as long as the broker runs and is registered. */
-export async function leaveCluster(client: BrokerClient, leaving: Leaving): Promise<void> {
-  const { drain, clock, log, quiesce, isRunning } = leaving;
-  while (isRunning()) {
-    try {
-      if ((await client.leave(drain, { quiesce })) === 'left') return;
-    } catch (error) {
-      if (!drain && client.incarnation === null) return;
-      log.warn({ error: String(error) }, 'could not ask the cluster to leave; trying again');
-    }
-    await sleep(clock, LEAVE_POLL_MS);
   }
 }

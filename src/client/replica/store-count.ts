@@ -3,17 +3,17 @@ import type { StoreCount } from '../session/store-count.ts';
 import type { StoreIdentity } from './identity.ts';
 import type { Seen } from './seen.ts';
 
-interface CountedStore {
+export interface CountedStore {
   readonly identity: StoreIdentity;
   readonly seen: Seen;
   readonly records: { readonly hasRecords: boolean };
 }
 
+/** How a store lists and keeps its copies for a restored cluster, or for one in which another process has its id. */
+export type Restoring = Pick<StoreCount, 'inventory' | 'keep' | 'replaced'>;
+
 /** Adapts a store to the `StoreCount` with which the broker registers. */
-export function adaptStoreCount(
-  { identity, seen, records }: CountedStore,
-  restoring: Pick<StoreCount, 'inventory' | 'keep' | 'replaced'>,
-): StoreCount {
+export function adaptStoreCount({ identity, seen, records }: CountedStore, restoring: Restoring): StoreCount {
   return {
     ...restoring,
     get storeId() {

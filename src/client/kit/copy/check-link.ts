@@ -1,8 +1,11 @@
+import { EvenkeelError } from '../../../errors.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { CLOSE } from '../../../platform/net/close-codes.ts';
 import type { Connection, Net } from '../../../platform/net/net.ts';
+import { messageOf } from '../../../platform/thrown.ts';
 import { within } from '../../../platform/waits.ts';
 import { brokerCodec, MSGPACK_SUBPROTOCOL } from '../../../protocol/index.ts';
+import type { Probed } from '../../replica/link-checks.ts';
 import { COPY_PATH, COPY_SUBPROTOCOL, MAX_COPY_FRAME_BYTES, type FollowMessage } from './protocol.ts';
 
 const codec = brokerCodec(MSGPACK_SUBPROTOCOL);
@@ -14,17 +17,20 @@ const CHECK_TIMEOUT_MS = 5_000;
  */
 const ECHO = { type: 'follow', shard: '-'.repeat(10_000), epoch: 0, end: 0, lastEpoch: 0 } as const;
 
-/**
- * Connects to another broker as a follower would, and waits for one answer.
- *
- * @returns `null` if the broker that `hello.to` names has answered, and otherwise why the connection is of no use
- * @throws what `net.connect` throws
- */
-export async function checkLink(
-  { net, clock }: { readonly net: Net; readonly clock: Clock },
-  address: string,
-  hello: Extract<FollowMessage, { type: 'hello' }>,
-): Promise<string | null> {
+type Hello = Extract<FollowMessage, { type: 'hello' }>;
+
+/** Connects to the broker that `hello.to` names as a follower would, and waits for one answer. */
+export async function checkLink(net: Net, clock: Clock, address: string, hello: Hello): Promise<Probed> {
+  try {
+    return { address, reason: await findProblem(net, clock, address, hello) };
+  } catch (error) {
+    const reason = messageOf(error).replace(`cannot connect to ${address}${COPY_PATH}: `, '');
+    // The port has logged a failed handshake already.
+    return { address, reason, isLogged: error instanceof EvenkeelError && 'handshake' in error.data };
+  }
+}
+
+async function findProblem(net: Net, clock: Clock, address: string, hello: Hello): Promise<string | null> {
   const connection = await net.connect(address, {
     path: COPY_PATH,
     subprotocol: COPY_SUBPROTOCOL,

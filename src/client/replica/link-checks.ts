@@ -1,28 +1,48 @@
-import { isServing } from '../../../../placement/model/broker/broker.ts';
-import { EvenkeelError } from '../../../errors.ts';
-import type { Clock } from '../../../platform/clock.ts';
-import type { Net } from '../../../platform/net/net.ts';
-import { ResettableTimer } from '../../../platform/resettable-timer.ts';
-import { messageOf } from '../../../platform/thrown.ts';
-import { unawaited } from '../../../platform/unawaited.ts';
-import { LINK_REPORTED_AFTER_MS, MAX_LINKS, type LinksMessage } from '../../../protocol/index.ts';
-import type { BrokerView } from '../../session/broker-view.ts';
-import type { BrokerLog } from '../../replica/log.ts';
-import { checkLink } from './check-link.ts';
-import { COPY_ADDRESS, COPY_PATH } from './protocol.ts';
+import { isServing } from '../../../placement/model/broker/broker.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { ResettableTimer } from '../../platform/resettable-timer.ts';
+import { unawaited } from '../../platform/unawaited.ts';
+import {
+  LINK_REPORTED_AFTER_MS,
+  MAX_LINKS,
+  type LinksMessage,
+  type WatchedBroker,
+} from '../../protocol/index.ts';
+import type { BrokerView } from '../session/broker-view.ts';
+import type { BrokerLog } from './log.ts';
 
-/** The pause between two checks of one broker, by the result of the first, ms. */
-const AGAIN_AFTER_MS = { failure: 1_000, success: 5_000 };
+/** The pause between two checks of one broker, ms: after a failure, for a leader that nothing else watches, and otherwise. */
+const AGAIN_AFTER_MS = { failure: 1_000, unheard: 2_000, success: 5_000 };
+
+/** The outcome of one check. */
+export interface Probed {
+  readonly address: string;
+  /** Why the link is of no use, or `null` if the broker has answered. */
+  readonly reason: string | null;
+  /** Set if the failure is in the log already. */
+  readonly isLogged?: boolean;
+}
+
+/** How a layer reaches other brokers. */
+export interface Prober {
+  /**
+   * Makes one check. It resolves with `null` if it has nothing to check the broker with, and never rejects.
+   *
+   * @param isFailing Whether the last check of this registration has failed.
+   */
+  probe(broker: WatchedBroker, isFailing: boolean): Promise<Probed | null>;
+  /** Set if the layer keeps a connection to each leader, and calls `suspect` when one fails. Otherwise checks watch the leaders. */
+  readonly hasConnections?: true;
+  /** How long checks must have failed before the cluster is told, ms; 0 by default. */
+  readonly graceMs?: number;
+}
 
 interface LinkChecksOptions {
   readonly self: string;
-  readonly clusterId: string;
   readonly clock: Clock;
   readonly log: BrokerLog;
   readonly view: BrokerView;
-  readonly netTo: (broker: string) => Net;
-  /** Returns this broker's incarnation, or `null` before it has one. */
-  readonly incarnation: () => number | null;
+  readonly prober: Prober;
   /** Called with the first result of a check that the nodes wait for. */
   readonly onNews: () => void;
 }
@@ -46,13 +66,15 @@ interface Watched {
 
 /**
  * Finds out which other brokers this one cannot reach, and says so in the log and in heartbeats. It checks a broker for
- * as long as the nodes ask for that. After a connection for copying has failed, it checks that broker until a check
- * passes, or until it follows no durable shard there.
+ * as long as the nodes ask for that. It checks the leader of a durable shard from a failed connection until a check
+ * passes, or all the time if the layer has no connections of its own.
  */
 export class LinkChecks {
   readonly #options: LinkChecksOptions;
   readonly #watched = new Map<string, Watched>();
   #asked: readonly string[] = [];
+  /** The leaders that nothing but the checks watches, as of the last heartbeat. */
+  #unheard: ReadonlySet<string> = new Set();
   #isClosed = false;
 
   constructor(options: LinkChecksOptions) {
@@ -61,27 +83,36 @@ export class LinkChecks {
 
   /** Called when a connection to a leader has been lost, or could not be opened. */
   suspect(broker: string): void {
-    if (this.#watched.get(broker)?.isSuspect === true || !this.#followsDurableShardOf(broker)) return;
+    if (this.#watched.get(broker)?.isSuspect === true || !this.#followedLeaders().has(broker)) return;
     const watched = this.#watch(broker);
     watched.isSuspect = true;
     unawaited(this.#check(broker, watched));
   }
 
+  /** Called about once for each heartbeat. */
+  beat(): void {
+    if (this.#options.prober.hasConnections) return;
+    this.#unheard = this.#followedLeaders();
+    for (const broker of this.#unheard) this.#begin(broker);
+  }
+
   /** Takes the brokers that the answer to a heartbeat asks this one to check. */
   ask(brokers: readonly string[]): void {
     this.#asked = brokers;
-    for (const broker of brokers)
-      if (!this.#watched.has(broker)) unawaited(this.#check(broker, this.#watch(broker)));
+    for (const broker of brokers) this.#begin(broker);
     for (const [broker, watched] of this.#watched) this.#dropIfDone(broker, watched);
   }
 
   report(): LinksMessage {
     const nowMs = this.#options.clock.now();
+    const { graceMs = 0 } = this.#options.prober;
     const results = [...this.#watched].flatMap(([broker, { result }]) =>
       result ? { broker, ...result } : [],
     );
     const failing = results.flatMap(({ failure, ...link }) =>
-      failure ? { ...link, reason: failure.reason, forMs: Math.round(nowMs - failure.sinceMs) } : [],
+      failure && nowMs - failure.sinceMs >= graceMs
+        ? { ...link, reason: failure.reason, forMs: Math.round(nowMs - failure.sinceMs) }
+        : [],
     );
     const reached = results.flatMap(({ failure, broker, incarnation }) =>
       failure ? [] : { broker, incarnation },
@@ -98,6 +129,10 @@ export class LinkChecks {
     this.#watched.clear();
   }
 
+  #begin(broker: string): void {
+    if (!this.#watched.has(broker)) unawaited(this.#check(broker, this.#watch(broker)));
+  }
+
   #watch(broker: string): Watched {
     let watched = this.#watched.get(broker);
     if (watched === undefined) {
@@ -110,7 +145,7 @@ export class LinkChecks {
 
   /** Forgets a broker unless there is a reason to check it again. Returns whether it did. */
   #dropIfDone(broker: string, watched: Watched): boolean {
-    if (watched.isSuspect || this.#asked.includes(broker)) return false;
+    if (watched.isSuspect || this.#unheard.has(broker) || this.#asked.includes(broker)) return false;
     watched.timer.clear();
     return this.#watched.delete(broker);
   }
@@ -124,48 +159,48 @@ export class LinkChecks {
     if (this.#watched.get(broker) !== watched) return;
     const isNews = result !== null && result.incarnation !== watched.result?.incarnation;
     watched.result = result;
-    watched.isSuspect &&= result?.failure !== null && this.#followsDurableShardOf(broker);
+    watched.isSuspect &&= result?.failure !== null && this.#followedLeaders().has(broker);
     if (result !== null) this.#log(broker, watched, result);
     if (this.#dropIfDone(broker, watched)) return;
-    const pauseMs = AGAIN_AFTER_MS[result?.failure === null ? 'success' : 'failure'];
+    const ifPassed = this.#unheard.has(broker) ? 'unheard' : 'success';
+    const pauseMs = AGAIN_AFTER_MS[result?.failure === null ? ifPassed : 'failure'];
     watched.timer.set(() => unawaited(this.#check(broker, watched)), pauseMs);
     if (isNews && this.#asked.includes(broker)) this.#options.onNews();
   }
 
   /** Makes one check. Returns `null` if there is nothing to check, as while the broker is down. */
   async #try(broker: string, watched: Watched): Promise<Result | null> {
-    const { view, clock, clusterId, self, netTo } = this.#options;
+    const { view, clock, prober } = this.#options;
     const row = view.brokers.get(broker);
-    const address = row?.addresses[COPY_ADDRESS];
-    const own = this.#options.incarnation();
-    if (row === undefined || address === undefined || own === null || !isServing(row)) return null;
+    if (row === undefined || !isServing(row)) return null;
     const { incarnation } = row;
     const before = watched.result?.incarnation === incarnation ? watched.result.failure : null;
     const sinceMs = before?.sinceMs ?? clock.now();
-    const hello = { type: 'hello', clusterId, broker: self, incarnation: own, to: broker } as const;
-    const reason = await checkLink({ net: netTo(broker), clock }, address, hello).catch((error: unknown) => {
-      // The port has logged a failed handshake already.
-      watched.isLogged ||= error instanceof EvenkeelError && 'handshake' in error.data;
-      return messageOf(error).replace(`cannot connect to ${address}${COPY_PATH}: `, '');
-    });
+    const probed = await prober.probe(row, before !== null);
+    if (probed === null) return null;
+    const { address, reason, isLogged = false } = probed;
+    watched.isLogged ||= isLogged;
     return { incarnation, address, failure: reason === null ? null : { reason, sinceMs } };
   }
 
   /** Logs a lasting failure once, and its end. */
   #log(broker: string, watched: Watched, { address, failure }: Result): void {
-    const { log, clock } = this.#options;
+    const { log, clock, prober } = this.#options;
+    const lastingMs = Math.max(LINK_REPORTED_AFTER_MS, prober.graceMs ?? 0);
     if (failure === null) {
       if (watched.isLogged) log.info({ broker, address }, `can copy from ${broker} again`);
       watched.isLogged = false;
-    } else if (!watched.isLogged && clock.now() - failure.sinceMs >= LINK_REPORTED_AFTER_MS) {
+    } else if (!watched.isLogged && clock.now() - failure.sinceMs >= lastingMs) {
       log.warn({ broker, address, reason: failure.reason }, `cannot copy from ${broker}`);
       watched.isLogged = true;
     }
   }
 
-  #followsDurableShardOf(broker: string): boolean {
-    for (const { leader, durable } of this.#options.view.assignments.values())
-      if (durable !== false && leader === broker) return true;
-    return false;
+  #followedLeaders(): Set<string> {
+    const { view, self } = this.#options;
+    const leaders = new Set<string>();
+    for (const { leader, durable } of view.assignments.values())
+      if (durable !== false && leader !== self) leaders.add(leader);
+    return leaders;
   }
 }
