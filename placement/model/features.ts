@@ -191,6 +191,11 @@ export const FEATURES = {
     since: 9,
     changes: '`failedCopies` of an assignment, and the entry that marks and clears them',
   },
+  lapsedCopies: {
+    since: 10,
+    changes:
+      '`lapsed` and `eligible` of an assignment, and `lapsed` of a report. An eligible copy may be promoted, and a change of `minInSync` raises the generations',
+  },
 } as const satisfies Record<string, FeatureRow>;
 
 export type Feature = keyof typeof FEATURES;

@@ -41,6 +41,7 @@ export * from './shard/copy-facts.ts';
 export * from './shard/failing.ts';
 export * from './shard/failures.ts';
 export * from './shard/home.ts';
+export * from './shard/lapsed.ts';
 export * from './shard/measures.ts';
 export * from './shard/newest.ts';
 export type * from './shard/observations.ts';

@@ -1,17 +1,17 @@
 import {
   BY_HAND,
+  findHolder,
   hasFailed,
-  soundCopies,
-  whyNoNewCopies,
   scopeFinder,
+  whyNoNewCopies,
   withAim,
   zonesOf,
   type Assignment,
   type Move,
   type MoveRole,
+  type PlacementSnapshot,
   type Reports,
   type Scope,
-  type PlacementSnapshot,
   type Step,
 } from '../model/index.ts';
 import { abandon } from './abandon.ts';
@@ -210,7 +210,7 @@ export function abandonRefusal(snapshot: PlacementSnapshot, reports: Reports, sh
   if (row === undefined) return `${shard} was never placed`;
   // A leader that never opened the shard has no log.
   if (reports.unconfirmed.get(shard) === 'never') return null;
-  const holder = soundCopies(row).find((id) => pass.serves(id));
+  const holder = findHolder(row, (id) => pass.serves(id));
   if (holder !== undefined)
     return `${shard}: ${holder} (${pass.lifecycle(holder)}) has all records. If it has just died, try again in a few seconds`;
   const until = Math.max(

@@ -3,6 +3,7 @@ import {
   hasFailed,
   hasWorkerLabel,
   splitShard,
+  successorsOf,
   withFailure,
   writeStep,
   type AimRow,
@@ -28,9 +29,19 @@ export function vacancies(pass: Pass): Map<string, Assignment> {
     if (backsOff(pass, row)) continue;
     const hasDrained = row.move?.step === 'fenced' && pass.report(row)?.drained === true;
     const mayGoOn = hasDrained || isFencedByCopies(pass, row);
-    if (mayGoOn || !(isLeased(pass, row, row.leader) || isAwaited(pass, row))) vacant.set(shard, row);
+    if (mayGoOn || !(mayStillBeServed(pass, row) || isAwaited(pass, row))) vacant.set(shard, row);
   }
   return vacant;
+}
+
+/**
+ * Whether an old lease holds the failover up. An eligible copy fences nobody, so it also waits for the other copies in
+ * sync: one of them may be an earlier leader whose successor never opened the shard.
+ */
+function mayStillBeServed(pass: Pass, row: Assignment): boolean {
+  if (isLeased(pass, row, row.leader)) return true;
+  const needsEligible = row.eligible !== undefined && !row.inSync.some((id) => pass.serves(id));
+  return needsEligible && row.inSync.some((id) => isLeased(pass, row, id));
 }
 
 /**
@@ -111,12 +122,13 @@ export function leasedUntilMs(reports: Reports, { shard, leader }: Assignment, b
 }
 
 /**
- * Whether a broker may take over a vacant shard. A durable shard needs a copy in sync. An ephemeral shard has
+ * Whether a broker may take over a vacant shard. A durable shard needs a complete copy. An ephemeral shard has
  * no log, so any suitable broker will do.
  */
 export function mayLead(pass: Pass, row: Assignment, id: string): boolean {
   if (!pass.isHeard(id) || hasFailed(row, id)) return false;
-  if (pass.cluster.resourceOf(row.shard).durable) return id !== row.leader && row.inSync.includes(id);
+  if (pass.cluster.resourceOf(row.shard).durable)
+    return successorsOf(row, (each) => pass.serves(each)).includes(id);
   // A worker may have restarted without this resource.
   const { labels } = pass.cluster.brokers.get(id)!;
   if (hasWorkerLabel(labels) && !worksOn(labels, splitShard(row.shard).resource)) return false;

@@ -184,16 +184,16 @@ export class CopyChecks {
     );
   }
 
-  #holdAcknowledged({ shard, inSync, generation }: AssignmentRow): void {
+  #holdAcknowledged({ shard, inSync, eligible = [], generation }: AssignmentRow): void {
     const least = this.#records.acknowledgedEnd(shard);
     if (least === 0) return;
-    for (const id of inSync) {
+    for (const id of [...inSync, ...eligible]) {
       const broker = this.#brokers().get(id);
       if (broker?.isRegistered !== true) continue;
       const end = broker.endOf(shard);
       if (end >= least) this.#behind.get(id)?.delete(shard);
       else if (this.#behind.get(id)?.has(shard) !== true) {
-        const counted = `counts as in sync of ${shard} at generation ${generation}`;
+        const counted = `counts as ${inSync.includes(id) ? 'in sync' : 'eligible'} of ${shard} at generation ${generation}`;
         throw new Error(`unsafe: ${id} ${counted} and holds ${end} records of ${least} acknowledged`);
       }
     }

@@ -1,4 +1,4 @@
-import { splitShard } from '../../placement/model/index.ts';
+import { isComplete, splitShard } from '../../placement/model/index.ts';
 import { waitsForDisks, type AssignmentRow, type ChangeSet, type StateView } from '../../src/state/index.ts';
 
 /** Checks each write of an assignment when a member applies it. Throws at the first breach. */
@@ -57,7 +57,7 @@ function mayFollow(before: AssignmentRow, after: AssignmentRow, isDurable: boole
   }
   if (leader === before.leader) return;
   if (epoch !== generation) throw new Error(`unsafe: ${shard} changes its leader without a new epoch`);
-  if (isDurable && !before.inSync.includes(leader) && !waitsForDisks(before)) {
+  if (isDurable && !isComplete(before, leader) && !waitsForDisks(before)) {
     throw new Error(`unsafe: ${shard} is led by ${leader}, which was not in sync`);
   }
 }

@@ -361,8 +361,8 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     edits: [
       {
         file: 'src/client/kit/led-shard.ts',
-        find: 'isWhole(this.#state, id) && this.#mayJoin(id)',
-        replace: 'this.#mayJoin(id)',
+        find: 'if (!this.#set.isWhole(broker)) return false;',
+        replace: '',
       },
     ],
   },
@@ -374,8 +374,8 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     edits: [
       {
         file: 'src/client/kit/data-api.ts',
-        find: 'const end = led.readableEnd;',
-        replace: 'const end = Math.max(led.readableEnd, led.log.end);',
+        find: 'const { until, end } = led.readableFrom(start);',
+        replace: 'const until = Math.max(led.readableFrom(start).end, led.log.end), end = until;',
       },
     ],
   },
@@ -472,7 +472,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     edits: [
       {
         file: 'src/client/kit/led-shard.ts',
-        find: 'if (this.#tooFew() !== null) {',
+        find: 'if (this.#set.refusal !== null) {',
         replace: 'if (false) {',
       },
     ],
@@ -1001,7 +1001,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     edits: [
       {
         file: 'src/client/kit/led-shard.ts',
-        find: "this.#row.state === 'active' ? this.#followers.takeNeed() : null",
+        find: "this.row.state === 'active' ? this.#followers.takeNeed() : null",
         replace: 'null',
       },
     ],

@@ -1,4 +1,4 @@
-import { nextEpoch, withAim, withHome } from '../../placement/model/index.ts';
+import { nextEpoch, withAim, withHome, withoutLapses } from '../../placement/model/index.ts';
 import { ADOPTED, adoptionProblem, MAX_DETAIL_CHARS, type CommandOf } from '../command/index.ts';
 import type { AssignmentRow, ClusterState } from '../state/index.ts';
 import { cut, done, refuse, type Outcome } from './outcome.ts';
@@ -17,7 +17,7 @@ export function adoptShard(state: ClusterState, command: CommandOf<'adoptShard'>
   const generation = nextEpoch(row.generation, state.epochFloor);
   state.noteEvent({ event: 'leader_needed', shard });
   state.putAssignment({
-    ...withHome(withAim(row, undefined), undefined),
+    ...withoutLapses(withHome(withAim(row, undefined), undefined)),
     leader: broker,
     replicas: row.replicas.includes(broker) ? row.replicas : [broker, ...row.replicas],
     inSync: [broker],

@@ -30,6 +30,7 @@ import { leaveStore } from './brokers/stranded.ts';
 import { growthProblem } from './growth.ts';
 import { done, refuse, type Outcome, type Sliced, MAX_LISTED } from './outcome.ts';
 import { evidenceOf, newCreatedRevision } from './resource.ts';
+import { tellMinInSync } from './row.ts';
 
 type Rows = Pick<ImportPart, 'brokers' | 'resources' | 'assignments'>;
 
@@ -139,8 +140,8 @@ function recoveryProblem(kept: ReadonlySet<string>, { assignments }: Rows): Outc
  */
 function* clear(state: ClusterState, kept: ReadonlySet<string>): Sliced<void> {
   for (const row of state.assignments.list()) {
-    // The row of a kept shard is written again, which tells its brokers the file's `minInSync`.
-    if (kept.has(splitShard(row.shard).resource)) state.putAssignment(withAim(row, undefined));
+    // The row of a kept shard is written again, which tells its brokers the file's `minInSync`. That may be lower.
+    if (kept.has(splitShard(row.shard).resource)) tellMinInSync(state, withAim(row, undefined), true);
     else state.deleteAssignment(row.shard);
     yield;
   }

@@ -22,7 +22,7 @@ import {
 import type { AssignmentRow, ClusterState, Decision, Served } from '../state/index.ts';
 import { cut, done, refuse, type Outcome, type Sliced } from './outcome.ts';
 import { resourceOf } from './resource.ts';
-import { keepsDrained, servedBefore } from './row.ts';
+import { keepsDrained, notingLapses, servedBefore } from './row.ts';
 
 /** The steps that continue a move. They keep the decision that started the move. */
 const LATER_STEPS: readonly PlacementRow['step'][] = ['fence', 'cutOver', 'seat', 'drop', 'abandon'];
@@ -72,7 +72,8 @@ function writeRow(state: ClusterState, row: PlacementRow, decision: Decision): R
     return { shard, result: 'limit_exceeded', detail };
   }
   const byHand = row.rule === BY_HAND;
-  const written = writeStep(current, row, state);
+  const stepped = writeStep(current, row, state);
+  const written = current === undefined ? stepped : notingLapses(state, stepped, current);
   const next = byHand ? withAim(written, undefined) : written;
   state.noteEvent(stepEvent(current, next, row.step, byHand, state.brokers.get(next.leader)));
   // Only a promotion made outside any layout asks for a new layout. One that is being made already allows for

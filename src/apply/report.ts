@@ -4,7 +4,9 @@ import {
   failedOnLeader,
   hasFailed,
   hasFeature,
+  hasLapsed,
   inSyncEvent,
+  isComplete,
   isFailing,
   policyOfLog,
   synced,
@@ -113,13 +115,15 @@ function reportShard(state: ClusterState, broker: string, reported: Reported): R
   }
   const drained = row.drained || reported.drained;
   const change = synced(row, named, state.timeMs);
-  if (change === null) {
+  // Only the leader knows whether a copy that it takes out of the set has a log of this history.
+  const keepsLog = (id: string): boolean => reported.lapsed?.includes(id) ?? hasLapsed(row, id);
+  if (change === null && (row.lapsed ?? []).every(keepsLog)) {
     // A change of `drained` alone needs no new generation, since no conditional write depends on it.
     if (drained !== row.drained) state.putAssignment({ ...row, drained });
     return accepted(shard);
   }
   state.noteEvent(inSyncEvent(row, inSync));
-  rewrite(state, row, { ...change, drained });
+  rewrite(state, row, { ...change, drained }, { keepsLog });
   return accepted(shard);
 }
 
@@ -146,12 +150,12 @@ function reportHandler(state: ClusterState, row: AssignmentRow, fails: boolean):
 
 /**
  * Returns why a leader may not report itself out of sync, or `null` if it may. A leader does that when it
- * finds an in-sync copy with more records than its own. One of those copies then becomes leader, so the
- * report must not add other copies.
+ * resigns, or finds an in-sync copy with more records than its own. One of the named copies then becomes leader,
+ * so each must be known to be complete.
  */
 function selfReportedOutProblem(row: AssignmentRow, named: ReadonlySet<string>): string | null {
   if (named.size === 0) return 'no copy would be in sync';
-  const added = [...named].filter((id) => !row.inSync.includes(id));
+  const added = [...named].filter((id) => !isComplete(row, id));
   return added.length === 0 ? null : `${added.join(', ')} is not in sync, and its leader reports itself out`;
 }
 

@@ -1,6 +1,6 @@
 import {
+  findHolder,
   hasFeature,
-  soundCopies,
   resourceFields,
   resourceKey,
   shardKey,
@@ -25,7 +25,7 @@ import {
 import { countBytes, type ClusterState, type ResourceRow } from '../state/index.ts';
 import { growthProblem } from './growth.ts';
 import { done, MAX_LISTED, refuse, type Outcome, type Sliced } from './outcome.ts';
-import { servingIn } from './row.ts';
+import { servingIn, tellMinInSync } from './row.ts';
 
 const RESOURCE_KEYS = Object.keys(resourceFields) as (keyof Resource)[];
 
@@ -88,7 +88,7 @@ function* write(state: ClusterState, { action, before, after }: ResourceChange):
       // `Object.assign` is used because V8 is several times slower at spreading two objects into one.
       state.putResource(Object.assign(evidenceOf(before), after));
       if (after.minInSync !== before.minInSync || after.exclusive !== before.exclusive)
-        yield* resend(state, before);
+        yield* resend(state, before, after);
       return;
     case 'delete':
       yield* removeResource(state, before);
@@ -125,10 +125,12 @@ export function newCreatedRevision(state: ClusterState): number {
  * Writes all rows of a resource again. Brokers watch only assignments, and learn the resource's settings from
  * its rows.
  */
-function* resend(state: ClusterState, resource: ResourceRow): Sliced<void> {
+function* resend(state: ClusterState, resource: ResourceRow, after: Resource): Sliced<void> {
+  const raise = (after.minInSync ?? 1) - (resource.minInSync ?? 1);
   for (let number = 0; number < resource.shards; number++) {
     const row = state.assignments.get(shardKey(resource, number));
-    if (row !== undefined) state.putAssignment(row);
+    if (row !== undefined && raise !== 0) tellMinInSync(state, row, raise < 0);
+    else if (row !== undefined) state.putAssignment(row);
     yield;
   }
 }
@@ -144,7 +146,7 @@ export function abandonShard(state: ClusterState, command: CommandOf<'abandonSha
   }
   if (row.parked !== undefined)
     return refuse('refused', `${shard} is parked, and has no records: resume it instead`);
-  const serving = soundCopies(row).find(servingIn(state));
+  const serving = findHolder(row, servingIn(state));
   // A shard that no leader ever confirmed has no records to lose.
   if (serving !== undefined && row.served !== 'never') {
     return refuse(

@@ -1,4 +1,12 @@
-import { changed, isServing, type Assignment, type RowChange } from '../../placement/model/index.ts';
+import {
+  changed,
+  hasFeature,
+  isServing,
+  splitShard,
+  withLapses,
+  type Assignment,
+  type RowChange,
+} from '../../placement/model/index.ts';
 import { inShardOrder, type AssignmentRow, type ClusterState, type Served } from '../state/index.ts';
 import type { Sliced } from './outcome.ts';
 
@@ -8,15 +16,44 @@ export const FINDS_PER_WRITE = 10;
 /** The changes to one row, including the fields that only a live cluster has and a simulated one lacks. */
 export type RowPatch = RowChange & Partial<Pick<AssignmentRow, 'drained' | 'stagedIncarnation' | 'served'>>;
 
+interface RewriteOptions {
+  readonly opensEpoch?: boolean;
+  /** Whether a copy still has its log, as for `withLapses`. */
+  readonly keepsLog?: (copy: string) => boolean;
+}
+
 /** Writes a changed row at the next generation. With `opensEpoch` it also starts a new epoch. */
 export function rewrite(
   state: ClusterState,
   row: AssignmentRow,
   patch: RowPatch,
-  { opensEpoch } = { opensEpoch: false },
+  { opensEpoch = false, keepsLog }: RewriteOptions = {},
 ): void {
-  const next = changed(row, patch, { opensEpoch, epochFloor: state.epochFloor });
+  const written = changed(row, patch, { opensEpoch, epochFloor: state.epochFloor });
+  const next = notingLapses(state, written, row, keepsLog);
   state.putAssignment(next.drained && !keepsDrained(row, next) ? { ...next, drained: false } : next);
+}
+
+/** Returns the next row of a shard with its lapsed and eligible copies. Only a durable shard has any. */
+export function notingLapses<Row extends Assignment>(
+  state: ClusterState,
+  next: Row,
+  before: Assignment,
+  keepsLog?: RewriteOptions['keepsLog'],
+): Row {
+  if (!hasFeature(state, 'lapsedCopies')) return next;
+  const resource = state.resources.get(splitShard(next.shard).resource);
+  return resource?.durable === true ? withLapses(next, before, resource.minInSync, keepsLog) : next;
+}
+
+/**
+ * Writes a row again, so that its brokers learn of a new `minInSync`. The new generation refuses the reports of a leader that
+ * goes by the old minimum. Under a lower one, that leader may acknowledge at once, so no copy stays eligible.
+ */
+export function tellMinInSync(state: ClusterState, row: AssignmentRow, isLower: boolean): void {
+  if (!hasFeature(state, 'lapsedCopies')) return state.putAssignment(row);
+  const { eligible: _eligible, ...plain } = row;
+  state.putAssignment(changed(isLower ? plain : row, {}, { opensEpoch: false }));
 }
 
 /**

@@ -5,6 +5,7 @@ import {
   layoutToExport,
   MODES,
   withAim,
+  withoutLapses,
   type Assignment,
   type ClusterFile,
 } from '../../placement/model/index.ts';
@@ -54,9 +55,9 @@ export function* exportCluster(state: StateView, nowMs: number): Generator<void,
   const brokers = isDeploying ? rows.brokers : rows.brokers.map(({ redeployed: _over, ...row }) => row);
   const file = clusterFile({ timeMs: timed ? nowMs : undefined, layout, ...rows, brokers });
   const assignments: Assignment[] = [];
-  // Brokers report these two fields again, and the CLI of the previous release would refuse them.
+  // Brokers report addresses and failures again, and only a running cluster can tell which copies have kept their logs.
   for (const { copyAddresses: _own, failedCopies: _failed, ...row } of yield* inShardOrder(taken)) {
-    assignments.push(assignmentRow(withAim(row, layout && row.aim)));
+    assignments.push(assignmentRow(withoutLapses(withAim(row, layout && row.aim))));
     if (assignments.length % ROWS_PER_STEP === 0) yield;
   }
   return { ...file, assignments };

@@ -1,5 +1,6 @@
 import {
   awaitedCopies,
+  findHolder,
   hasFailed,
   hasFeature,
   isServing,
@@ -29,7 +30,7 @@ export function adoptionProblem(
   if (state.resources.get(splitShard(shard).resource)?.durable !== true)
     return refused(`${shard} is not durable, so any broker may lead it: there is no log to adopt`);
   const serves = (id: string): boolean => isServing(state.brokers.get(id)) && !hasFailed(row, id);
-  const holder = row.inSync.find(serves);
+  const holder = findHolder(row, serves);
   const waits = hasFeature(state, 'comparedLeaders') && awaitedCopies(row, serves).length > 0;
   if (waits && broker !== holder)
     return refused(

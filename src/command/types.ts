@@ -93,6 +93,8 @@ const reportedFields = {
   drained: flag,
   /** Whether the shard's handler keeps failing, or works. It is absent if the leader does not say. */
   failing: { ...flag, optional: true, since: versionOf('failingWorkers') },
+  /** The copies outside `inSync` that may count as lapsed. If it is absent, only those that do already. */
+  lapsed: { type: 'list', of: broker, optional: true, since: versionOf('lapsedCopies') },
 } as const satisfies FieldTable;
 
 const measuredFields = { shard, ...measureFields } as const satisfies FieldTable;

@@ -119,6 +119,8 @@ const shardReport = message({
   ...shardGeneration,
   /** The new in-sync set, or `null` if it is unchanged. */
   inSync: withDefault(brokerIds, null),
+  /** The copies outside the set that may count as lapsed, because nothing is known against their logs. */
+  lapsed: optional(brokerIds),
   leaderOffset: integer,
   /** The end of each follower's log, keyed by broker. */
   followers: integerMap,

@@ -4,7 +4,7 @@ import {
   lostAtMs,
   preferLoaded,
   scoreOf,
-  soundCopies,
+  successorsOf,
   type Assignment,
   type LayoutHeader,
   type Move,
@@ -362,12 +362,13 @@ export class LayoutInput {
   }
 
   /**
-   * Returns the brokers that may be promoted: among the heard brokers with a copy in sync, those of the
+   * Returns the brokers that may be promoted: among the heard brokers with a complete copy, those of the
    * lowest rank. A failed copy is never among them, and one that loads only if all do.
    */
   #ableToLead(s: number, row: Assignment): number[] {
-    const { leader, move } = row;
-    const able = soundCopies(row).filter((id) => id !== leader && this.heard[this.brokers.indexOf(id)] === 1);
+    const { move } = row;
+    const serves = (id: string): boolean => this.brokers.serving[this.brokers.indexOf(id)] === 1;
+    const able = successorsOf(row, serves).filter((id) => this.heard[this.brokers.indexOf(id)] === 1);
     const heard = able.map((id) => this.brokers.indexOf(id));
     const live = heard.filter((b) => this.brokers.live[b] === 1);
     // The lost leader of a fenced shard may have drained already. The walk then cuts over to the move's

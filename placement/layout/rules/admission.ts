@@ -226,19 +226,19 @@ function listUnavailable(cluster: LayoutInput, s: number, waits: WaitList): void
   const { brokers } = cluster;
   const row = cluster.shards.rows[s]!;
   const { leader, replicas } = row;
-  const inSync = soundCopies(row);
+  const complete = [...soundCopies(row), ...(row.eligible ?? [])];
   const named = (ids: readonly string[]): string =>
     ids.map((id) => `${id} (${brokers.lifecycle(brokers.indexOf(id))})`).join(', ');
-  const unheard = inSync.filter((id) => brokers.serving[brokers.indexOf(id)] === 1);
+  const unheard = complete.filter((id) => brokers.serving[brokers.indexOf(id)] === 1);
   if (unheard.length > 0) {
     const detail = `${named([leader])} led it; ${unheard.join(', ')} could lead but was not heard within its lease: it is ${SOON}`;
     return waits.add('waiting', s, 'copies_unheard', detail);
   }
   const failed = replicas.filter((id) => hasFailed(row, id));
-  const behind = replicas.filter((id) => !inSync.includes(id) && !failed.includes(id));
+  const behind = replicas.filter((id) => !complete.includes(id) && !failed.includes(id));
   const parts = [
     ...failed.map((id) => `the copy on ${id} has failed`),
-    `${named(inSync) || 'no copy'} ${inSync.length > 1 ? 'have' : 'has'} all records`,
+    `${named(complete) || 'no copy'} ${complete.length > 1 ? 'have' : 'has'} all records`,
     ...(behind.length > 0 ? [`${named(behind)} may be behind`] : []),
     'it waits for a complete copy, or for an operator to adopt another (`evenkeel shard adopt`) or abandon the shard',
     // A restore leaves no copy in sync until the brokers have shown their disks.

@@ -80,8 +80,9 @@ export class EvictionCost {
   }
 
   /** Counts one shard of the broker. */
-  add({ shard, inSync }: Assignment, { durable, minInSync = 1 }: Resource): void {
-    if (!inSync.includes(this.#broker)) return;
+  add({ shard, inSync, eligible }: Assignment, { durable, minInSync = 1 }: Resource): void {
+    // A shard with an eligible copy takes no appends as it is, and that copy can lead it.
+    if (!inSync.includes(this.#broker) || eligible?.some(this.#isUp) === true) return;
     const others = inSync.filter((id) => id !== this.#broker && this.#isUp(id)).length;
     if (others === 0 && durable) this.#lastCopies.push(shard);
     else if (minInSync > 1 && others < minInSync) this.#belowMinimum.push(shard);
@@ -90,7 +91,7 @@ export class EvictionCost {
   /** Why the eviction is refused unless it is forced, or `null` if the eviction endangers no shard. */
   get refusal(): string | null {
     if (this.#isUnreachable && this.#lastCopies.length > 0)
-      return `${strandedText(this.#broker, named(this.#lastCopies))}. A drain hands over each shard whose leader knows of a complete copy; "force" evicts it anyway`;
+      return `${strandedText(this.#broker, named(this.#lastCopies))}. A drain hands over each shard that has another complete copy; "force" evicts it anyway`;
     return this.text && `${this.text}. Drain it instead, or evict it and give "force"`;
   }
 

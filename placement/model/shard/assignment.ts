@@ -259,6 +259,23 @@ export const assignmentFields = {
     meaning:
       '`broker`, `atMs`, `error`: the copies that their brokers report as failed. Such a copy neither takes the leadership nor joins `inSync`. `export` and `import` drop it',
   },
+  lapsed: {
+    type: 'list',
+    of: id,
+    min: 1,
+    optional: true,
+    since: versionOf('lapsedCopies'),
+    meaning: 'the copies that have left `inSync`, and have kept their logs. `export` and `import` drop it',
+  },
+  eligible: {
+    type: 'list',
+    of: id,
+    min: 1,
+    optional: true,
+    since: versionOf('lapsedCopies'),
+    meaning:
+      'the lapsed copies that have every acknowledged record, because `inSync` has been below `minInSync` since they left it. One of them leads if no copy in sync can. `export` and `import` drop it',
+  },
 } as const satisfies FieldTable;
 
 /** Where one shard is: its leader, its copies, and its move in flight. */

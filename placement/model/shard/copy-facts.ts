@@ -24,12 +24,13 @@ export function soundCopies(row: Marked & Pick<Assignment, 'inSync'>): readonly 
 }
 
 /**
- * Whether a failed copy can leave the in-sync set. Unless a sound copy on a serving broker remains, the failed copy may
- * be the best hope for the acknowledged records. And a leader that has not confirmed may have to compare its log with it.
+ * Whether a failed copy can leave the in-sync set. Unless a sound or eligible copy on a serving broker remains, the failed
+ * copy may be the best hope for the acknowledged records. And a leader that has not confirmed may have to compare its log with it.
  */
 export function canSpare(row: Assignment, broker: string, serves: (broker: string) => boolean): boolean {
   if (row.state === 'assigning' && row.leader !== broker) return false;
-  return row.inSync.includes(broker) && soundCopies(row).some((id) => id !== broker && serves(id));
+  const others = [...soundCopies(row), ...(row.eligible ?? [])].filter((id) => id !== broker);
+  return row.inSync.includes(broker) && others.some(serves);
 }
 
 /** Returns the row with these addresses and marks in place of its own. Those of brokers without a copy are left out. */

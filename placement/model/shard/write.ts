@@ -1,5 +1,6 @@
 import { MAX_FAILURES, type Aim, type Assignment } from './assignment.ts';
 import { hasFailed } from './copy-facts.ts';
+import { isComplete } from './lapsed.ts';
 import { isServing, type Broker } from '../broker/broker.ts';
 import type { Policy } from '../policy.ts';
 import type { MoveSlots } from '../layout/slots.ts';
@@ -138,8 +139,10 @@ function illegalChange(
   if (current.inSync.length > 0 && next.inSync.length === 0) {
     return `it removes ${current.inSync.join(', ')}, the only complete copy`;
   }
-  // Only the shard's leader knows which copies are in sync, so a planned step may only remove some.
-  const raised = next.inSync.find((broker) => !current.inSync.includes(broker));
+  // Only the shard's leader knows which copies are in sync, so a planned step adds none but an eligible copy that it promotes.
+  const isPromoted = (broker: string): boolean =>
+    step.opensEpoch && broker === next.leader && isComplete(current, broker);
+  const raised = next.inSync.find((broker) => !current.inSync.includes(broker) && !isPromoted(broker));
   return raised === undefined ? null : `${raised} is declared in sync, which only the leader can report`;
 }
 

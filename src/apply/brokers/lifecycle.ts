@@ -176,7 +176,7 @@ function* keepCopies(
 function* dropCopies(state: ClusterState, broker: string, incarnation: number): Sliced<void> {
   for (const row of yield* rowsOn(state, broker)) {
     const patch = { ...withoutCopy(row, broker), ...restaged(row, broker, incarnation), drained: false };
-    rewrite(state, withCopyAddress(row, broker, null), patch);
+    rewrite(state, withCopyAddress(row, broker, null), patch, { keepsLog: (id) => id !== broker });
     yield;
   }
 }

@@ -5,7 +5,7 @@ import type { ShardReportMessage, WatchedAssignment } from '../../protocol/index
 import type { Leadership } from '../replica/leadership.ts';
 import { Opening } from '../replica/opening.ts';
 import type { BrokerView } from '../session/broker-view.ts';
-import type { Copy, Position } from './copy.ts';
+import type { Copy, Peer, Position } from './copy.ts';
 import type { Engine } from './engine.ts';
 import { peerOf } from './roles.ts';
 
@@ -20,21 +20,24 @@ interface Comparison {
   readonly row: WatchedAssignment;
   readonly view: BrokerView;
   readonly position: Position;
-  readonly isUncompared: boolean;
+  /** How long the copy has been uncompared, ms, or `null` if it is not. */
+  readonly uncomparedForMs: number | null;
 }
 
 /** Compares a copy that is to lead with the other copies in sync, by the rules of the kit (docs/internals/histories.md). */
 export async function compare(
   engine: Engine<Copy>,
-  { row, view, position, isUncompared }: Comparison,
+  { row, view, position, uncomparedForMs }: Comparison,
 ): Promise<'mayLead' | 'isBehind' | 'awaitsWitness'> {
+  const isUncompared = uncomparedForMs !== null;
   const opening = new Opening({ epoch: row.epoch, ...asLogPosition(position) }, isUncompared);
   const others = row.inSync.filter((id) => id !== row.leader);
-  const peers = others
-    .filter((id) => isServing(view.brokers.get(id)) && !hasFailed(row, id))
-    .flatMap((id) => peerOf(row, view, id) ?? []);
+  const peersAmong = (ids: readonly string[]): Peer[] =>
+    ids
+      .filter((id) => isServing(view.brokers.get(id)) && !hasFailed(row, id))
+      .flatMap((id) => peerOf(row, view, id) ?? []);
   const behind = await Promise.all(
-    peers.map(async (peer) => {
+    peersAmong(others).map(async (peer) => {
       const theirs = await engine.position(peer, isUncompared ? undefined : PEER_MS).catch(() => null);
       if (theirs !== null) opening.noteWitness(peer.broker);
       // The copy stands by, so a peer that is ahead has writes that it lacks, even within one epoch.
@@ -42,7 +45,14 @@ export async function compare(
     }),
   );
   if (behind.includes(true)) return 'isBehind';
-  return opening.awaitsWitness(others) ? 'awaitsWitness' : 'mayLead';
+  if (!isUncompared || !opening.awaitsWitness(others)) return 'mayLead';
+  await Promise.all(
+    peersAmong(row.lapsed ?? []).map(async (peer) => {
+      const theirs = await engine.position(peer, PEER_MS).catch(() => null);
+      if (theirs !== null) opening.noteLapsed(peer.broker, uncomparedForMs);
+    }),
+  );
+  return opening.awaitsWitness(others, row.lapsed) ? 'awaitsWitness' : 'mayLead';
 }
 
 /** A leader that another copy in sync is ahead of. It serves nothing, and reports itself out of sync. */

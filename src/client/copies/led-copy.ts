@@ -6,19 +6,10 @@ import type { Clock } from '../../platform/clock.ts';
 import { ownValue } from '../../platform/encoding/own-value.ts';
 import type { ShardReportMessage, WatchedAssignment } from '../../protocol/index.ts';
 import { GoneFollowers, type Waiter } from '../replica/gone-followers.ts';
-import {
-  afterEvent,
-  isWhole,
-  mayLeaveAtOnce,
-  openInSync,
-  requiredCopies,
-  setToReport,
-  type InSyncEvent,
-  type InSyncState,
-} from '../replica/in-sync.ts';
+import { InSyncSet } from '../replica/in-sync-set.ts';
 import type { Leadership } from '../replica/leadership.ts';
+import type { Standing } from '../replica/resignation.ts';
 import type { BrokerView } from '../session/broker-view.ts';
-import { appendRefusal } from '../session/min-in-sync.ts';
 import type { Progress } from './copy.ts';
 import { JoiningCopies } from './joining-copies.ts';
 
@@ -35,6 +26,8 @@ interface Options {
   readonly end: number;
   /** This broker's leadership in the previous epoch, if its engine has led ever since. */
   readonly before: LedCopy | null;
+  /** Returns what the broker knows of the others. Without it, the leader never resigns. */
+  readonly standing?: (() => Standing) | undefined;
   /** Reads the clock, and returns whether the broker still has its lease. */
   readonly hasLease: () => boolean;
   /** Called when work has ended, so that the engine should be asked for its progress. */
@@ -55,12 +48,11 @@ interface Call {
 export class LedCopy implements Leadership, Waiter {
   readonly isBehind = false;
   readonly awaitsComparison = false;
-  row: WatchedAssignment;
   readonly #options: Omit<Options, 'before'>;
   readonly #gone: GoneFollowers;
   readonly #joining = new JoiningCopies();
   readonly #calls = new Set<Call>();
-  #state: InSyncState;
+  readonly #set: InSyncSet;
   #acknowledged: number;
   #engineEnd: number;
   /** How much work has ended, and how much of it the offsets cover. Work that has thrown counts too, since it may have written. */
@@ -72,15 +64,28 @@ export class LedCopy implements Leadership, Waiter {
   #isClosed = false;
 
   constructor({ before, ...options }: Options) {
-    const { self, row, clock } = options;
+    const { self, row, clock, standing } = options;
     const end = options.end + FIRST;
-    this.row = row;
     this.#options = options;
     this.#gone = new GoneFollowers(clock);
     this.#engineEnd = options.end;
     this.#acknowledged = end;
-    const earlier = before === null ? undefined : before.#state;
-    this.#state = openInSync({ self, row, end, nowMs: clock.now(), before: earlier });
+    const earlier = before === null ? undefined : before.#set;
+    this.#set = new InSyncSet({ self, row, end, clock, standing, before: earlier });
+  }
+
+  get row(): WatchedAssignment {
+    return this.#set.row;
+  }
+
+  /** Whether this leader has asked to leave the in-sync set. It serves nothing then, since another may lead already. */
+  get hasResigned(): boolean {
+    return this.#set.hasResigned;
+  }
+
+  /** Whether the cluster has yet to learn that this leader resigns. */
+  get isResigning(): boolean {
+    return !this.#isClosed && this.#set.isResigning;
   }
 
   get isIdle(): boolean {
@@ -105,11 +110,11 @@ export class LedCopy implements Leadership, Waiter {
   /** Whether the shard is fenced, and the destination and all other copies in sync have every write. */
   get isDrained(): boolean {
     const { state, move } = this.row;
-    const { inSync } = this.#state.row;
+    const { inSync } = this.#set.state.row;
     if (state !== 'draining' || move === null || !inSync.includes(move.to)) return false;
     if (this.#hasStoodBy) return true;
     const isQuiet = this.isIdle && this.#work.covered === this.#work.ended;
-    return isQuiet && this.#isMeasured && requiredCopies(this.#state).every((id) => isWhole(this.#state, id));
+    return isQuiet && this.#isMeasured && this.#set.required.every((id) => this.#set.isWhole(id));
   }
 
   get hasStoodBy(): boolean {
@@ -117,7 +122,7 @@ export class LedCopy implements Leadership, Waiter {
   }
 
   get needsOffsetReports(): boolean {
-    return this.row.move !== null || this.#state.row.inSync.length < this.row.replicas.length;
+    return this.#set.needsOffsetReports;
   }
 
   /** Whether this leadership continues with the row. It does through a fence, so that the calls under way get their answers. */
@@ -126,14 +131,13 @@ export class LedCopy implements Leadership, Waiter {
   }
 
   update(row: WatchedAssignment): void {
-    this.row = row;
-    this.#take({ type: 'row', row, nowMs: this.#options.clock.now() });
+    this.#set.update(row);
     this.#answer();
   }
 
   /** Runs the work, and resolves once every required copy has all that the engine had when the work ended. */
   run<T>(work: () => T | Promise<T>): Promise<T> {
-    const refusal = appendRefusal(this.row, this.#state.row.inSync);
+    const { refusal } = this.#set;
     if (refusal !== null) return Promise.reject(refusal);
     if (this.isIdle) this.#progressAtMs = this.#options.clock.now();
     return new Promise((resolve, reject) => {
@@ -160,63 +164,64 @@ export class LedCopy implements Leadership, Waiter {
   /** Asks the engine for its progress, and answers what that allows. Returns whether any offset has changed. */
   async measure(progress: (awaited: number) => Promise<Progress>): Promise<boolean> {
     const { ended, covered } = this.#work;
-    const { generation } = this.#state.row;
+    const { generation } = this.#set.state.row;
     const covers = [...this.#calls].filter(
       ({ offset, acknowledge }) => offset === null && acknowledge !== null,
     );
-    const { end, followers } = await progress(this.isAwaited ? requiredCopies(this.#state).length - 1 : 0);
+    const { end, followers } = await progress(this.isAwaited ? this.#set.required.length - 1 : 0);
     if (this.#isClosed) return false;
     if (end < this.#engineEnd)
       throw new Error(`progress: the offset has gone back from ${this.#engineEnd} to ${end}`);
-    const before = this.#state.end;
+    const before = this.#set.state.end;
     this.#engineEnd = end;
     this.#measuredAt = generation;
     this.#work.covered = ended;
     // An engine's own pings raise its offset too. Nobody waits for those.
-    if (ended > covered) this.#take({ type: 'appended', end: end + FIRST, nowMs: this.#options.clock.now() });
+    if (ended > covered)
+      this.#set.take({ type: 'appended', end: end + FIRST, nowMs: this.#options.clock.now() });
     for (const call of covers) call.offset = end + FIRST;
-    const moved = [...this.#state.copies.keys()].filter((id) => this.#noteFollower(id, followers));
+    const moved = [...this.#set.state.copies.keys()].filter((id) => this.#noteFollower(id, followers));
     this.#answer();
-    if (!this.isIdle && this.#state.row.inSync.length > 2) this.#gone.watch(this);
+    if (!this.isIdle && this.#set.state.row.inSync.length > 2) this.#gone.watch(this);
     if (this.needsOffsetReports) this.#options.onChange();
-    return moved.length > 0 || this.#state.end > before;
+    return moved.length > 0 || this.#set.state.end > before;
   }
 
   awaitedCopies(): string[] {
-    const { row, self, copies, end } = this.#state;
-    return row.inSync.filter((id) => id !== self && (copies.get(id)?.end ?? 0) < end);
+    return this.#set.awaitedCopies();
   }
 
   goOnWithout(copy: string): void {
-    const nowMs = this.#options.clock.now();
-    if (!mayLeaveAtOnce(this.#state, copy, this.row.minInSync ?? 1, nowMs)) return;
-    this.#take({ type: 'refuses', copy, nowMs });
-    this.#options.onChange();
+    if (this.#set.goOnWithout(copy)) this.#options.onChange();
   }
 
   offsets(): ShardReportMessage {
-    const { row, copies, end: leaderEnd } = this.#state;
+    const { row, copies, end: leaderEnd } = this.#set.state;
     const followers: Record<string, number> = {};
     for (const [id, { end }] of copies) if (end !== null) followers[id] = end - FIRST;
     return { shard: this.row.shard, generation: row.generation, leaderOffset: leaderEnd - FIRST, followers };
   }
 
   change(): ShardReportMessage | null {
-    if (this.#isClosed || this.row.state === 'assigning' || this.#state.underWay !== null) return null;
+    if (this.#isClosed || this.row.state === 'assigning' || this.#set.state.underWay !== null) return null;
     const candidates = this.#candidates();
-    const mayJoin = (id: string): boolean =>
-      this.#isMeasured && (candidates.get(id) ?? 0) >= this.#acknowledged;
-    const change = setToReport(this.#state, this.#options.clock.now(), mayJoin);
-    const inSync = change ?? this.#state.row.inSync;
+    const change = this.#set.next({
+      mayJoin: (id) => this.#isMeasured && (candidates.get(id) ?? 0) >= this.#acknowledged,
+      canSpare: (id) => this.#canSpare(id),
+    });
+    if (this.hasResigned) this.#answer();
+    const inSync = change ?? this.#set.state.row.inSync;
     const isDrained = this.#hasStoodBy && change === null && this.isDrained;
     if (change === null && !isDrained) return null;
-    this.#take({ type: 'recalled', acknowledged: Math.min(this.#acknowledged, this.#state.acknowledged) });
-    this.#take({ type: 'reported', inSync });
-    return { ...this.offsets(), inSync, ...(isDrained && { drained: true as const }) };
+    this.#set.take({
+      type: 'recalled',
+      acknowledged: Math.min(this.#acknowledged, this.#set.state.acknowledged),
+    });
+    return { ...this.offsets(), ...this.#set.reported(inSync), ...(isDrained && { drained: true as const }) };
   }
 
   answered({ generation }: ShardReportMessage, accepted: boolean): void {
-    this.#take({ type: 'answered', generation, accepted });
+    this.#set.take({ type: 'answered', generation, accepted });
     this.#answer();
   }
 
@@ -234,7 +239,7 @@ export class LedCopy implements Leadership, Waiter {
   }
 
   get #isMeasured(): boolean {
-    return !this.#hasStoodBy && this.#measuredAt === this.#state.row.generation;
+    return !this.#hasStoodBy && this.#measuredAt === this.#set.state.row.generation;
   }
 
   /** Takes a follower's offset, and returns whether it has changed. */
@@ -242,43 +247,52 @@ export class LedCopy implements Leadership, Waiter {
     const { view, clock } = this.#options;
     const storeId = view.brokers.get(copy)?.storeId;
     const offset = typeof storeId === 'string' ? ownValue(followers, storeId) : undefined;
-    const before = this.#state.copies.get(copy)!;
+    const before = this.#set.state.copies.get(copy)!;
     if (offset === undefined) {
       if (before.isAttached) this.#gone.lost(copy);
-      this.#take({ type: 'detached', copy, nowMs: clock.now() });
+      this.#set.take({ type: 'detached', copy, nowMs: clock.now() });
       return false;
     }
-    const end = Math.min(offset + FIRST, this.#state.end);
-    this.#take({ type: 'attached', copy, end, nowMs: clock.now() });
-    if (end !== before.end || end === this.#state.end) this.#gone.heard(copy);
+    const end = Math.min(offset + FIRST, this.#set.state.end);
+    this.#set.take({ type: 'attached', copy, end, nowMs: clock.now() });
+    if (end !== before.end || end === this.#set.state.end) this.#gone.heard(copy);
     return end !== before.end;
   }
 
   /** Returns the offsets of the connected copies that are not required, and that the cluster would take into the set. */
   #candidates(): Map<string, number> {
-    const required = requiredCopies(this.#state);
+    const required = this.#set.required;
     const candidates = new Map<string, number>();
-    for (const [id, { end, isAttached }] of this.#state.copies) {
+    for (const [id, { end, isAttached }] of this.#set.state.copies) {
       const broker = this.#options.view.brokers.get(id);
       const isThere = broker !== undefined && isServing(broker) && !hasDeparted(broker);
-      if (isAttached && isThere && !required.includes(id) && !hasFailed(this.row, id))
+      if (
+        isAttached &&
+        isThere &&
+        !required.includes(id) &&
+        !hasFailed(this.row, id) &&
+        this.#set.mayReturn(id)
+      )
         candidates.set(id, end ?? 0);
     }
     return candidates;
   }
 
-  #take(event: InSyncEvent): void {
-    this.#state = afterEvent(this.#state, event);
+  #canSpare(copy: string): boolean {
+    const others = this.#set.state.row.inSync.filter((id) => id !== copy && this.#set.isWhole(id));
+    return others.length >= (this.row.minInSync ?? 1);
   }
 
   #answer(): void {
     const { clock, hasLease } = this.#options;
-    if (appendRefusal(this.row, this.#state.row.inSync) !== null)
+    if (this.hasResigned)
+      return this.#giveUp('has lost its leader during the call; ask the new leader whether it has the write');
+    if (this.#set.refusal !== null)
       return this.#giveUp('fell below minInSync during the call; too few copies may have the write');
     if (this.#isClosed || !hasLease()) return;
-    const leader = { end: this.#state.end, acknowledged: this.#acknowledged };
+    const leader = { end: this.#set.state.end, acknowledged: this.#acknowledged };
     const safe = Math.min(
-      this.#state.acknowledged,
+      this.#set.state.acknowledged,
       this.#joining.limit(this.#candidates(), leader, clock.now()),
     );
     this.#acknowledged = Math.max(this.#acknowledged, safe);

@@ -1,3 +1,4 @@
+import { hasLapsed } from '../../../placement/model/shard/lapsed.ts';
 import { isAhead } from '../../../placement/model/shard/newest.ts';
 import { Backoff } from '../../platform/backoff.ts';
 import type { Clock } from '../../platform/clock.ts';
@@ -94,7 +95,8 @@ export class ManagedCopy<C extends Copy> {
 
   /** The leadership, if the copy may serve or drain at this moment. */
   get led(): LedCopy | null {
-    return this.#leadership instanceof LedCopy && this.#role().kind === 'lead' ? this.#leadership : null;
+    const led = this.#leadership;
+    return led instanceof LedCopy && !led.hasResigned && this.#role().kind === 'lead' ? led : null;
   }
 
   /** What the next heartbeat says about the copy. */
@@ -196,7 +198,8 @@ export class ManagedCopy<C extends Copy> {
   #lacksWrites(): boolean {
     const { client, self } = this.#host;
     const row = rowOf(client, this.entry);
-    const isCounted = row !== undefined && row.durable !== false && row.inSync.includes(self);
+    const isCounted =
+      row !== undefined && row.durable !== false && (row.inSync.includes(self) || hasLapsed(row, self));
     return this.#hasPosition && this.entry.isEmptied && isCounted && !this.#isAdopted(row);
   }
 
@@ -311,7 +314,7 @@ export class ManagedCopy<C extends Copy> {
         row: role.row,
         view: client.view,
         position,
-        isUncompared: uncompared.has(shard),
+        uncomparedForMs: uncompared.forMs(shard),
       });
       if (!isCurrent()) return 0;
       if (verdict === 'isBehind') this.#beginLeadership(new BehindLeader(rowOf(client, this.entry)!));

@@ -248,9 +248,9 @@ async function fetchRecords(host: DataHost, wanted: WantedRead): Promise<ReadRes
   const { led, asked, most } = wanted;
   const { shard } = led.log;
   assertServes(host, led);
-  const end = led.readableEnd;
   const start = asked ?? led.log.start;
-  const count = Math.min(most, MAX_RECORDS_PER_READ, Math.max(0, end - start));
+  const { until, end } = led.readableFrom(start);
+  const count = Math.min(most, MAX_RECORDS_PER_READ, Math.max(0, until - start));
   const records = await led.read(start, count);
   // The leadership is checked again, since the lease may have ended during the read, and another leader may
   // have replaced the records.

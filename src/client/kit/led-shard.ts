@@ -1,9 +1,9 @@
+import { hasLapsed } from '../../../placement/model/shard/lapsed.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { nextTurn } from '../../platform/slices.ts';
 import type { ShardReportMessage, WatchedAssignment } from '../../protocol/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { AppendQueue } from './append-queue.ts';
-import { CompleteCopies } from './complete-copies.ts';
 import { CopyBudget } from './copy/budget.ts';
 import { Comparisons, type FollowRequest, type Verdict } from './copy/comparisons.ts';
 import type { Leader } from './copy/follower.ts';
@@ -11,28 +11,22 @@ import { Followers } from './copy/followers.ts';
 import { Pacer } from './copy/pacer.ts';
 import type { SendToCopy } from './copy/protocol.ts';
 import type { GoneFollowers } from '../replica/gone-followers.ts';
-import {
-  afterEvent,
-  isWhole,
-  lagMs,
-  mayLeaveAtOnce,
-  openInSync,
-  requiredCopies,
-  setToReport,
-  type InSyncEvent,
-  type InSyncState,
-} from '../replica/in-sync.ts';
+import { InSyncSet } from '../replica/in-sync-set.ts';
 import type { Leadership } from '../replica/leadership.ts';
 import { Opening } from '../replica/opening.ts';
 import { ReadRounds, type RoundHost } from './read-rounds.ts';
-import { listHeirs, type Standing } from './resignation.ts';
+import type { Standing } from '../replica/resignation.ts';
 import type { ShardLog } from './storage/shard-log.ts';
 import { MAX_BYTES_PER_READ, MAX_RECORDS_PER_APPEND } from './storage/sizes.ts';
 import type { StoredRecord } from './storage/storage.ts';
-import { appendRefusal } from '../session/min-in-sync.ts';
 
-/** A connected copy that lags by less than this evidently reaches its leader, ms. */
-const KEEPS_UP_MS = 2_000;
+/** What a read may return, and what its answer says about the log. */
+export interface ReadableRange {
+  /** The records below this offset are known to be acknowledged. */
+  readonly until: number;
+  /** No record at or above this offset is acknowledged. */
+  readonly end: number;
+}
 
 interface LedShardOptions extends Pick<Leader, 'log' | 'clock' | 'reads' | 'copyRate' | 'onFailure'> {
   /** The copy budget that all shards of this broker share. */
@@ -55,8 +49,10 @@ interface LedShardOptions extends Pick<Leader, 'log' | 'clock' | 'reads' | 'copy
   readonly row: WatchedAssignment;
   /** This broker's leadership of the shard in the previous epoch, if it led then. */
   readonly before?: LedShard | undefined;
-  /** Whether the broker cannot vouch for this copy, as `UncomparedCopies` says. */
-  readonly isUncompared?: boolean;
+  /** Returns how long the broker has been unable to vouch for this copy, ms, or `null` if it can. */
+  readonly uncomparedForMs?: () => number | null;
+  /** How far the log is known to have been acknowledged in earlier epochs. */
+  readonly acknowledgedBefore?: number;
   /** Called when `awaitsComparison` has become false, because a copy has shown its log. */
   readonly onCompared?: () => void;
   /** Called when there may be something to report. */
@@ -66,7 +62,7 @@ interface LedShardOptions extends Pick<Leader, 'log' | 'clock' | 'reads' | 'copy
 /**
  * A shard that this broker leads during one epoch, including the fence that ends it. It takes records, and
  * acknowledges those that every required copy has on disk. `AppendQueue` writes the records, `Followers`
- * sends them to the copies, and `InSyncState` decides which copies are required.
+ * sends them to the copies, and `InSyncSet` decides which copies are required.
  */
 export class LedShard implements Leadership {
   /** The epoch that new records are stamped with. */
@@ -84,17 +80,14 @@ export class LedShard implements Leadership {
   readonly #onUnfit: LedShardOptions['onUnfit'];
   readonly #isDiskFull: LedShardOptions['isDiskFull'];
   readonly #check: LedShardOptions['check'];
-  readonly #standing: LedShardOptions['standing'];
-  readonly #complete: CompleteCopies;
-  /** The report by which this leader resigns, once it is sent. It may take effect for as long as its generation lasts. */
-  #resignation: { readonly generation: number; readonly inSync: readonly string[] } | null = null;
-  #row: WatchedAssignment;
+  readonly #set: InSyncSet;
+  readonly #uncomparedForMs: () => number | null;
+  readonly #acknowledgedBefore: number;
   readonly #opening: Opening;
   readonly #onCompared: LedShardOptions['onCompared'];
   /** The requests of uncompared copies, which are told once they have every record that may be acknowledged. */
   readonly #uncompared = new Map<string, FollowRequest>();
   #isBehind = false;
-  #state: InSyncState;
   #acknowledged = 0;
   #closed = false;
   /** When an append was last acknowledged, or began on an idle shard, ms. */
@@ -104,7 +97,6 @@ export class LedShard implements Leadership {
 
   constructor(options: LedShardOptions) {
     const { self, row, log, clock, reads, copyRate, before, budget = new CopyBudget(clock) } = options;
-    this.#row = row;
     this.recordEpoch = row.epoch;
     this.log = log;
     this.#onCompared = options.onCompared;
@@ -117,28 +109,33 @@ export class LedShard implements Leadership {
     this.#onUnfit = options.onUnfit;
     this.#isDiskFull = options.isDiskFull;
     this.#check = options.check;
-    this.#standing = options.standing;
+    this.#uncomparedForMs = options.uncomparedForMs ?? (() => null);
+    this.#acknowledgedBefore = options.acknowledgedBefore ?? 0;
     this.#opening = new Opening(
       { epoch: row.epoch, lastEpoch: log.epochBefore(log.end), end: log.end },
-      options.isUncompared === true,
+      this.#uncomparedForMs() !== null,
       before === undefined ? undefined : before.#opening,
     );
-    const earlier = before === undefined || before.#isBehind ? undefined : before;
-    if (earlier !== undefined) earlier.#complete.noteInSync(earlier.#state);
-    this.#complete =
-      earlier === undefined
-        ? new CompleteCopies((id) => options.standing?.().brokers.get(id)?.incarnation)
-        : earlier.#complete;
-    this.#complete.noteRow(row);
+    this.#set = new InSyncSet({
+      self,
+      row,
+      end: log.end,
+      clock,
+      // After a leadership that was behind, no lags carry over. The copy that was ahead never attached, so it
+      // only seems to lag, and needs time to show its log again.
+      before: before === undefined || before.#isBehind ? undefined : before.#set,
+      standing: options.standing,
+      onEvent: () => this.#answerWaiters(),
+    });
     this.#pacer = new Pacer(clock);
     this.#appends = new AppendQueue(
       row.name ?? row.shard,
       {
-        requiredCopies: () => requiredCopies(this.#state),
+        requiredCopies: () => this.#set.required,
         turn: () => options.freeing?.()?.then(() => this.#turn()) ?? this.#turn(),
         write: (records) => log.append(records, () => this.#assertOpen()),
         onWritten: (records, end) => this.#written(records, end),
-        onEmpty: () => void (this.#row.state === 'draining' && this.#onChange()),
+        onEmpty: () => void (this.row.state === 'draining' && this.#onChange()),
       },
       budget.appends,
     );
@@ -149,42 +146,32 @@ export class LedShard implements Leadership {
       copyRate,
       budget,
       onFailure,
-      currentRow: () => this.#row,
+      currentRow: () => this.row,
       acknowledged: () => this.#acknowledged,
       waitsFor: (copy) =>
-        requiredCopies(this.#state).includes(copy) ||
-        (this.#row.state === 'draining' && this.#row.move?.to === copy),
+        this.#set.required.includes(copy) || (this.row.state === 'draining' && this.row.move?.to === copy),
       canSpare: (copy) => this.#canSpare(copy),
       hasFasterCopy: (than) =>
-        requiredCopies(this.#state).some((id) => this.#followers.get(id)?.isFasterThan(than) === true),
+        this.#set.required.some((id) => this.#followers.get(id)?.isFasterThan(than) === true),
       recent: (from, limit) => this.#appends.recent(from, limit),
-      take: (event) => this.#take(event),
+      take: (event) => this.#set.take(event),
     });
     this.#gone = options.gone;
     this.rounds = new ReadRounds({
       clock,
       name: row.name ?? row.shard,
-      others: () => requiredCopies(this.#state).filter((id) => id !== self),
+      others: () => this.#set.required.filter((id) => id !== self),
       probe: (copy, round) => this.#followers.get(copy)?.probe(round) === true,
       askNodes: (onAnswer) => options.askNodes?.(onAnswer),
     });
     this.#comparisons = new Comparisons(log, reads, onFailure);
-    this.#state = openInSync({
-      self,
-      row,
-      end: log.end,
-      nowMs: clock.now(),
-      // After a leadership that was behind, no lags carry over. The copy that was ahead never attached, so it
-      // only seems to lag, and needs time to show its log again.
-      before: earlier === undefined ? undefined : earlier.#state,
-    });
     if (row.state === 'draining') this.#beginFence();
-    if (row.state === 'assigning') this.#opening.noteOthers(this.#othersInSync);
+    if (row.state === 'assigning') this.#opening.noteOthers(this.#set.followers);
     this.#answerWaiters();
   }
 
   get epoch(): number {
-    return this.#row.epoch;
+    return this.row.epoch;
   }
 
   /** Whether every append has its answer. */
@@ -198,7 +185,7 @@ export class LedShard implements Leadership {
   }
 
   get row(): WatchedAssignment {
-    return this.#row;
+    return this.#set.row;
   }
 
   /**
@@ -210,26 +197,21 @@ export class LedShard implements Leadership {
     return this.#isBehind;
   }
 
-  /** Whether this leader may not confirm the shard yet, because it is uncompared and no copy in sync has shown its log. */
+  /** Whether this leader may not confirm the shard yet, because it is uncompared and no other copy has shown its log. */
   get awaitsComparison(): boolean {
-    return this.#row.state === 'assigning' && this.#opening.awaitsWitness(this.#othersInSync);
-  }
-
-  get #othersInSync(): string[] {
-    return this.#state.row.inSync.filter((id) => id !== this.#state.self);
+    return (
+      this.row.state === 'assigning' && this.#opening.awaitsWitness(this.#set.followers, this.row.lapsed)
+    );
   }
 
   /** Whether this leader has asked to leave the in-sync set. It serves nothing then, since another may lead already. */
   get hasResigned(): boolean {
-    const { row, self } = this.#state;
-    return this.#resignation?.generation === row.generation || !row.inSync.includes(self);
+    return this.#set.hasResigned;
   }
 
   /** Whether the cluster has yet to learn that this leader resigns. */
   get isResigning(): boolean {
-    return (
-      this.#state.row.inSync.includes(this.#state.self) && (this.hasResigned || this.#heirs().length > 0)
-    );
+    return !this.#closed && this.#set.isResigning;
   }
 
   /**
@@ -237,8 +219,8 @@ export class LedShard implements Leadership {
    * on this disk alone. A shard with a single copy does not wait, even while it moves or gets a second copy.
    */
   get waitsForCheck(): boolean {
-    if (this.#check?.isRunning !== true || requiredCopies(this.#state).length > 1) return false;
-    const { replicas, move } = this.#row;
+    if (this.#check?.isRunning !== true || this.#set.required.length > 1) return false;
+    const { replicas, move } = this.row;
     return replicas.length - Number(move?.copied === true) > 1;
   }
 
@@ -256,20 +238,21 @@ export class LedShard implements Leadership {
   }
 
   /**
-   * The offset at which reads end. A new leader does not know how far its predecessors acknowledged. So this
-   * throws `unavailable` (as in KIP-207) or `too_few_in_sync` until the in-sync copies have every record that
-   * the leader began with.
+   * Returns what a read from this offset may see. A new leader does not know how far its predecessors acknowledged, until the
+   * copies in sync have every record that it began with. Meanwhile it serves the records that it knows to be acknowledged.
+   *
+   * @throws `unavailable` (as in KIP-207) or `too_few_in_sync` if the read begins after those, since an empty answer could be wrong.
    */
-  get readableEnd(): number {
+  readableFrom(offset: number): ReadableRange {
     if (this.#isBehind) throw this.#behind();
-    if (this.acknowledged < this.#opening.end) {
-      const what = this.waitsForCheck ? 'is still checking its records' : 'is not ready yet';
-      throw (
-        this.#tooFew() ??
-        new EvenkeelError('unavailable', `${this.#row.shard} has a new leader that ${what}; retry`)
-      );
-    }
-    return this.acknowledged;
+    const until = Math.max(this.#acknowledged, this.#acknowledgedBefore);
+    const end = Math.max(until, this.#opening.end);
+    if (until === end || offset < until) return { until, end };
+    const what = this.waitsForCheck ? 'is still checking its records' : 'is not ready yet';
+    throw (
+      this.#set.refusal ??
+      new EvenkeelError('unavailable', `${this.row.shard} has a new leader that ${what}; retry`)
+    );
   }
 
   /**
@@ -287,17 +270,15 @@ export class LedShard implements Leadership {
    * fence, so that appends under way get their answers.
    */
   continuesWith({ epoch, state }: WatchedAssignment): boolean {
-    return epoch === this.epoch || (state === 'draining' && this.#row.state === 'active' && !this.#closed);
+    return epoch === this.epoch || (state === 'draining' && this.row.state === 'active' && !this.#closed);
   }
 
   /** Takes a newer row from the watch. At a fence, each copy must compare its log again. */
   update(row: WatchedAssignment): void {
     if (row.epoch !== this.epoch) this.#beginFence();
-    this.#row = row;
     this.#followers.remove((id) => !row.replicas.includes(id));
-    this.#complete.noteRow(row);
-    this.#take({ type: 'row', row, nowMs: this.#clock.now() });
-    if (row.state === 'assigning') this.#opening.noteOthers(this.#othersInSync);
+    this.#set.update(row);
+    if (row.state === 'assigning') this.#opening.noteOthers(this.#set.followers);
     this.#followers.sendToAll();
   }
 
@@ -311,12 +292,12 @@ export class LedShard implements Leadership {
     this.#comparisons.cancel();
     this.#followers.remove();
     this.giveUp(
-      `the leader of ${this.#row.shard} changed during the append; ask the new leader whether it has the records`,
+      `the leader of ${this.row.shard} changed during the append; ask the new leader whether it has the records`,
     );
     // The copies count as waiting from now on. If this broker also leads the next epoch, it opens that epoch
     // only after its last write has ended.
     const nowMs = this.#clock.now();
-    for (const copy of this.#state.copies.keys()) this.#take({ type: 'waits', copy, nowMs });
+    for (const copy of this.#set.state.copies.keys()) this.#set.take({ type: 'waits', copy, nowMs });
   }
 
   /**
@@ -336,7 +317,7 @@ export class LedShard implements Leadership {
       );
     }
     if (this.isIdle) this.#progressAtMs = this.#clock.now();
-    if (this.#state.row.inSync.length > 2) this.#gone?.watch(this);
+    if (this.#set.state.row.inSync.length > 2) this.#gone?.watch(this);
     const records = payloads.map((payload) => ({ epoch: this.recordEpoch, payload }));
     if (recheck === undefined) return this.#appends.add(records);
     return this.#appends.add(records, () => {
@@ -354,31 +335,31 @@ export class LedShard implements Leadership {
   }
 
   /**
-   * Tells the copies of a trimmed log how far it is acknowledged. Otherwise they learn that only with the
-   * next records, and cannot trim the last batch of a quiet shard. As leaders, they would then serve records
-   * that were trimmed long ago.
+   * Tells the copies how far the log is acknowledged. Otherwise they learn that only with the next records, and could neither
+   * trim the last batch of a quiet shard, nor serve it as its last copy.
    */
   shareAcknowledged(): void {
-    if (this.log.start > 0) this.#followers.shareAcknowledged();
+    this.#followers.shareAcknowledged();
   }
 
   /** Handles a copy's request for all records from its end on. */
   follow(request: FollowRequest): void {
     const { broker } = request;
-    if (requiredCopies(this.#state).includes(broker)) this.#heed(request);
+    if (this.#set.required.includes(broker)) this.#heed(request);
+    else if (this.awaitsComparison && hasLapsed(this.row, broker)) this.#heedLapsed(broker);
     if (this.#refuses(request)) return;
     this.#withoutRoom.delete(broker);
     const send = this.#followers.get(broker)?.send ?? null;
     if (send !== null) this.detach(broker, send);
-    this.#take({ type: 'waits', copy: broker, nowMs: this.#clock.now() });
+    this.#set.take({ type: 'waits', copy: broker, nowMs: this.#clock.now() });
     this.#comparisons.compare(request, (verdict) => this.#act(request, verdict));
   }
 
   acknowledge(broker: string, incarnation: number, end: number): void {
     const follower = this.#followers.get(broker);
     if (follower === undefined || follower.incarnation !== incarnation || end > this.log.end) return;
-    this.#take({ type: 'acked', copy: broker, end, nowMs: this.#clock.now() });
-    if (this.needsOffsetReports && isWhole(this.#state, broker)) this.#onChange();
+    this.#set.take({ type: 'acked', copy: broker, end, nowMs: this.#clock.now() });
+    if (this.needsOffsetReports && this.#set.isWhole(broker)) this.#onChange();
     follower.acknowledged(end);
     this.#tellIfCompared(broker, end);
   }
@@ -392,7 +373,7 @@ export class LedShard implements Leadership {
     const follower = this.#followers.get(broker);
     if (follower?.send !== send) return;
     follower.close();
-    this.#take({ type: 'detached', copy: broker, nowMs: this.#clock.now() });
+    this.#set.take({ type: 'detached', copy: broker, nowMs: this.#clock.now() });
   }
 
   /** Takes a copy that has no room for its records out of the in-sync set, as soon as it can be spared. */
@@ -405,18 +386,12 @@ export class LedShard implements Leadership {
 
   /** Returns the copies in sync that lack some of this log's records. */
   awaitedCopies(): string[] {
-    const { copies, end } = this.#state;
-    return this.#othersInSync.filter((id) => (copies.get(id)?.end ?? 0) < end);
+    return this.#set.awaitedCopies();
   }
 
   /** Takes a copy that is gone out of the in-sync set, if enough others keep up. */
   goOnWithout(copy: string): void {
-    if (this.#followers.get(copy)?.isQuiet === true) return;
-    const nowMs = this.#clock.now();
-    const isLeaving = lagMs(this.#state, copy, nowMs) === Infinity;
-    if (isLeaving || !mayLeaveAtOnce(this.#state, copy, this.#row.minInSync ?? 1, nowMs)) return;
-    this.#take({ type: 'refuses', copy, nowMs });
-    this.#onChange();
+    if (this.#followers.get(copy)?.isQuiet !== true && this.#set.goOnWithout(copy)) this.#onChange();
   }
 
   /** Forgets the offsets of a broker's older incarnations, after the broker has registered again. */
@@ -425,13 +400,13 @@ export class LedShard implements Leadership {
     const follower = this.#followers.get(broker);
     if (follower === undefined || follower.incarnation >= olderThan) return;
     this.#followers.remove((id) => id === broker);
-    this.#take({ type: 'forgotten', copy: broker, nowMs: this.#clock.now() });
+    this.#set.take({ type: 'forgotten', copy: broker, nowMs: this.#clock.now() });
     this.#onChange();
   }
 
   /** Returns the required copies that have been behind for at least `forMs`. */
   laggingCopies(forMs: number): string[] {
-    return requiredCopies(this.#state).filter((id) => lagMs(this.#state, id, this.#clock.now()) >= forMs);
+    return this.#set.required.filter((id) => this.#set.lagMs(id) >= forMs);
   }
 
   /**
@@ -439,16 +414,16 @@ export class LedShard implements Leadership {
    * sync.
    */
   get needsOffsetReports(): boolean {
-    return this.#row.move !== null || this.#state.row.inSync.length < this.#row.replicas.length;
+    return this.#set.needsOffsetReports;
   }
 
   /** Returns a report with the offsets of the leader and its followers, and no change. */
   offsets(): ShardReportMessage {
     const followers: Record<string, number> = {};
-    for (const [id, { end }] of this.#state.copies) if (end !== null) followers[id] = end;
+    for (const [id, { end }] of this.#set.state.copies) if (end !== null) followers[id] = end;
     return {
-      shard: this.#row.shard,
-      generation: this.#state.row.generation,
+      shard: this.row.shard,
+      generation: this.#set.state.row.generation,
       leaderOffset: this.log.end,
       followers,
     };
@@ -460,78 +435,35 @@ export class LedShard implements Leadership {
    * `null`.
    */
   change(): ShardReportMessage | null {
-    if (this.#isBehind) return { ...this.offsets(), inSync: this.#othersInSync };
-    if (this.#closed || this.#row.state === 'assigning' || this.#state.underWay !== null) return null;
-    const heirs = this.hasResigned ? [] : this.#heirs();
-    if (this.hasResigned || heirs.length > 0) return this.#resign(heirs);
-    for (const copy of [...this.#withoutRoom, ...this.#cutOffFromFence()])
-      if (this.#canSpare(copy)) this.#take({ type: 'refuses', copy, nowMs: this.#clock.now() });
-    const change = setToReport(
-      this.#state,
-      this.#clock.now(),
-      (id) => isWhole(this.#state, id) && this.#mayJoin(id),
-    );
-    if (change !== null && this.#state.row.inSync.some((id) => !change.includes(id)))
-      this.#complete.noteInSync(this.#state);
-    for (const id of change === null ? [] : this.#state.row.inSync)
+    if (this.#isBehind) return { ...this.offsets(), inSync: this.#set.followers };
+    if (this.#closed || this.row.state === 'assigning' || this.#set.state.underWay !== null) return null;
+    for (const copy of this.#withoutRoom)
+      if (this.#canSpare(copy)) this.#set.take({ type: 'refuses', copy, nowMs: this.#clock.now() });
+    const change = this.#set.next({
+      mayJoin: (id) => this.#mayJoin(id),
+      canSpare: (id) => this.#canSpare(id),
+    });
+    if (this.hasResigned) return change && { ...this.offsets(), ...this.#set.reported(change) };
+    for (const id of change === null ? [] : this.#set.state.row.inSync)
       if (!change?.includes(id)) this.#followers.get(id)?.fellBehind();
-    const inSync = change ?? this.#state.row.inSync;
+    const inSync = change ?? this.#set.state.row.inSync;
     const isDrained = this.#isDrained(inSync);
     if (change === null && !isDrained) return null;
-    const report = { ...this.offsets(), inSync, ...(isDrained ? { drained: true as const } : {}) };
-    this.#take({ type: 'reported', inSync });
-    return report;
+    return { ...this.offsets(), ...this.#set.reported(inSync), ...(isDrained && { drained: true as const }) };
   }
 
   /** Takes the result of a report that `change` returned. `accepted` is also false if no result came. */
   answered({ generation }: ShardReportMessage, accepted: boolean): void {
-    this.#take({ type: 'answered', generation, accepted });
+    this.#set.take({ type: 'answered', generation, accepted });
     if (accepted && this.isResigning) this.#onChange();
-  }
-
-  #heirs(): readonly string[] {
-    const standing = this.#standing?.();
-    if (standing === undefined || (standing.cutOff.size === 0 && !standing.isExiting)) return [];
-    if (this.#closed || this.#row.state === 'assigning') return [];
-    this.#complete.noteInSync(this.#state);
-    const isComplete = (copy: string): boolean => this.#complete.has(copy);
-    const keepsUp = (copy: string): boolean =>
-      this.#state.copies.get(copy)?.isAttached === true &&
-      lagMs(this.#state, copy, this.#clock.now()) < KEEPS_UP_MS;
-    const { inSync } = this.#state.row;
-    return listHeirs({ ...this.#row, inSync, isComplete, keepsUp }, standing);
-  }
-
-  /**
-   * Returns the next report of a resignation. A leader may leave a shard only to copies in sync, so one report first takes
-   * back those that have left the set.
-   */
-  #resign(heirs: readonly string[]): ShardReportMessage | null {
-    const { row, self } = this.#state;
-    if (!row.inSync.includes(self)) return null;
-    const recalled = heirs.filter((id) => !row.inSync.includes(id));
-    let inSync = this.#resignation?.generation === row.generation ? this.#resignation.inSync : heirs;
-    if (recalled.length > 0) inSync = [...row.inSync, ...recalled];
-    else this.#resignation = { generation: row.generation, inSync };
-    this.#state = afterEvent(this.#state, { type: 'recalled', acknowledged: this.#acknowledged });
-    this.#take({ type: 'reported', inSync });
-    return { ...this.offsets(), inSync };
-  }
-
-  /** Returns the copies that a fence would wait for in vain, because they cannot reach this leader. */
-  #cutOffFromFence(): readonly string[] {
-    const { state, move } = this.#row;
-    if (state !== 'draining' || move === null || !isWhole(this.#state, move.to)) return [];
-    const cutOff = this.#standing?.().cutOff;
-    return this.#state.row.inSync.filter((id) => cutOff?.has(id) === true && !isWhole(this.#state, id));
   }
 
   /** Whether the other in-sync copies reach `minInSync`. Those that may leave the set themselves do not count. */
   #canSpare(broker: string): boolean {
     const isSound = (id: string): boolean =>
-      id === this.#state.self || this.#followers.get(id)?.isFlowing === true;
-    const others = this.#state.row.inSync.filter((id) => id !== broker && isSound(id));
-    return others.length >= (this.#row.minInSync ?? 1);
+      id === this.#set.state.self || this.#followers.get(id)?.isFlowing === true;
+    const others = this.#set.state.row.inSync.filter((id) => id !== broker && isSound(id));
+    return others.length >= (this.row.minInSync ?? 1);
   }
 
   /**
@@ -539,17 +471,15 @@ export class LedShard implements Leadership {
    * in that set cannot fail over, so it takes a copy that has kept up.
    */
   #mayJoin(broker: string): boolean {
-    const isNeeded = this.#tooFew() !== null || this.#row.move?.to === broker;
+    if (!this.#set.isWhole(broker)) return false;
     const follower = this.#followers.get(broker);
-    if (isNeeded || follower === undefined) return true;
-    // An idle copy catches up even over a link that drops large messages, only to hold up the next append.
-    if (this.#state.row.inSync.length > 1 && this.#standing?.().cutOff.has(broker) === true) return false;
-    return follower.mayJoin || (this.#state.row.inSync.length === 1 && follower.isSteady);
+    if (this.#set.needs(broker) || follower === undefined) return true;
+    return follower.mayJoin || (this.#set.state.row.inSync.length === 1 && follower.isSteady);
   }
 
   /** Refuses a copy that may not follow now, which makes it ask again later. Returns whether it refused. */
   #refuses({ broker, incarnation, send }: FollowRequest): boolean {
-    const { shard, replicas } = this.#row;
+    const { shard, replicas } = this.row;
     const isOld = (this.#followers.get(broker)?.incarnation ?? 0) > incarnation;
     const mayLead = !this.#closed && !this.#isBehind && !this.awaitsComparison;
     if (mayLead && !isOld && replicas.includes(broker)) return false;
@@ -559,26 +489,25 @@ export class LedShard implements Leadership {
 
   #act(request: FollowRequest, verdict: Verdict): void {
     const { broker: copy, start, end, send } = request;
-    const { shard, epoch } = this.#row;
+    const { shard, epoch } = this.row;
     const nowMs = this.#clock.now();
-    this.#take({ type: 'sent', copy, nowMs });
+    this.#set.take({ type: 'sent', copy, nowMs });
     if (this.#refuses(request)) return;
-    this.#complete.noteCompared(request, verdict.kind === 'continues' ? end : null, this.#opening.end);
     const isInDoubt = this.#opening.isInDoubt(request);
     if (verdict.kind === 'parts' && !isInDoubt) {
       const { kind: _kind, ...cut } = verdict;
       send({ type: 'truncate', shard, epoch, ...cut });
     } else if (verdict.kind === 'continues') {
-      this.#take({ type: 'attached', copy, end, nowMs });
+      this.#set.take({ type: 'attached', copy, end, nowMs });
       this.#onChange();
       this.#followers.add(request);
       if (request.uncompared === true) this.#uncompared.set(copy, request);
       else this.#uncompared.delete(copy);
       this.#tellIfCompared(copy, end);
-    } else if (requiredCopies(this.#state).includes(copy)) {
-      // The cluster could still promote this copy. So the copy must leave the in-sync set before it may start
-      // again empty.
-      this.#take({ type: 'differs', copy, nowMs });
+    } else if (this.#set.isReliedOn(copy)) {
+      // The cluster could still promote this copy, or take it as a witness. So the row must forget the copy before it
+      // may start again empty.
+      this.#set.take({ type: 'differs', copy, nowMs });
       this.#onChange();
       send({ type: 'refused', shard, epoch });
     } else if (verdict.kind !== 'apart' || isInDoubt)
@@ -597,30 +526,29 @@ export class LedShard implements Leadership {
    * loop. That turn lets appends from all sockets share the write, even if the storage blocks.
    */
   #turn(): Promise<void> {
-    const pause = this.#pacer.pauseFor(this.#row.state === 'active' ? this.#followers.takeNeed() : null);
+    const pause = this.#pacer.pauseFor(this.row.state === 'active' ? this.#followers.takeNeed() : null);
     if (pause !== null) this.#answerWaiters();
     return pause ?? nextTurn(this.#clock);
   }
 
   #written(records: readonly StoredRecord[], end: number): void {
     if (this.#closed) this.close();
-    this.#take({ type: 'appended', end, nowMs: this.#clock.now() });
+    this.#set.take({ type: 'appended', end, nowMs: this.#clock.now() });
     this.#followers.appended(records);
   }
 
   /** Cancels the matching comparisons, and records that their copies no longer wait for the leader. */
   #cancelComparisons(fits: (request: FollowRequest) => boolean): void {
     for (const copy of this.#comparisons.cancel(fits))
-      this.#take({ type: 'sent', copy, nowMs: this.#clock.now() });
+      this.#set.take({ type: 'sent', copy, nowMs: this.#clock.now() });
   }
 
   #beginFence(): void {
     const nowMs = this.#clock.now();
-    this.#complete.noteInSync(this.#state);
     this.#pacer.resume();
     this.#comparisons.cancel();
     this.#followers.remove();
-    for (const copy of this.#state.copies.keys()) this.#take({ type: 'forgotten', copy, nowMs });
+    for (const copy of this.#set.state.copies.keys()) this.#set.take({ type: 'forgotten', copy, nowMs });
     this.#onChange();
   }
 
@@ -634,22 +562,27 @@ export class LedShard implements Leadership {
     }
     // The copy is the newer of two in sync, so it may lead even if this one was its only possible witness.
     if (request.uncompared === true)
-      request.send({ type: 'compared', shard: this.#row.shard, epoch: this.epoch });
+      request.send({ type: 'compared', shard: this.row.shard, epoch: this.epoch });
     if (this.#isBehind) return;
     this.#isBehind = true;
     this.close();
     this.#onChange();
   }
 
+  #heedLapsed(copy: string): void {
+    this.#opening.noteLapsed(copy, this.#uncomparedForMs() ?? 0);
+    if (!this.awaitsComparison) this.#onCompared?.();
+  }
+
   #tellIfCompared(copy: string, end: number): void {
     const request = this.#uncompared.get(copy);
     if (request === undefined || end < Math.max(this.#acknowledged, this.#opening.end)) return;
     this.#uncompared.delete(copy);
-    request.send({ type: 'compared', shard: this.#row.shard, epoch: this.epoch });
+    request.send({ type: 'compared', shard: this.row.shard, epoch: this.epoch });
   }
 
   #assertOpen(): void {
-    const { shard, state } = this.#row;
+    const { shard, state } = this.row;
     if (this.#isBehind) throw this.#behind();
     if (this.#closed || state === 'draining' || this.hasResigned) {
       throw new EvenkeelError(
@@ -657,20 +590,16 @@ export class LedShard implements Leadership {
         `${shard} is moving to another leader; resolve its leader and retry`,
       );
     }
-    const refusal = this.#tooFew();
+    const refusal = this.#set.refusal;
     if (refusal !== null) throw refusal;
     if (this.#isDiskFull?.() === true) {
-      const message = `the disk of broker ${this.#state.self} is full, and this append to ${this.#row.name ?? shard} was not stored: free some space there, and retry`;
+      const message = `the disk of broker ${this.#set.state.self} is full, and this append to ${this.row.name ?? shard} was not stored: free some space there, and retry`;
       throw new EvenkeelError('no_space', message);
     }
   }
 
-  #tooFew(): EvenkeelError | null {
-    return appendRefusal(this.#row, this.#state.row.inSync);
-  }
-
   #behind(): EvenkeelError {
-    const message = `${this.#row.shard}: another copy has records that its leader lacks, and takes over; resolve the leader and retry`;
+    const message = `${this.row.shard}: another copy has records that its leader lacks, and takes over; resolve the leader and retry`;
     return new EvenkeelError('unavailable', message);
   }
 
@@ -679,39 +608,33 @@ export class LedShard implements Leadership {
    * among them.
    */
   #isDrained(copies: readonly string[]): boolean {
-    const { state, move } = this.#row;
+    const { state, move } = this.row;
     if (state !== 'draining' || move === null || !copies.includes(move.to)) return false;
-    return !this.#appends.isWriting && copies.every((id) => isWhole(this.#state, id));
-  }
-
-  #take(event: InSyncEvent): void {
-    this.#state = afterEvent(this.#state, event);
-    this.#answerWaiters();
+    return !this.#appends.isWriting && copies.every((id) => this.#set.isWhole(id));
   }
 
   #answerWaiters(): void {
-    if (this.#resignation !== null && this.hasResigned) {
+    if (this.hasResigned) {
       this.giveUp(
-        `the leader of ${this.#row.shard} has resigned during the append; ask the new leader whether it has the records`,
+        `the leader of ${this.row.shard} has resigned during the append; ask the new leader whether it has the records`,
       );
       return;
     }
-    if (this.#tooFew() !== null) {
+    if (this.#set.refusal !== null) {
       this.giveUp(
-        `${this.#row.shard} fell below minInSync during the append; too few copies may have the records`,
+        `${this.row.shard} fell below minInSync during the append; too few copies may have the records`,
       );
       return;
     }
-    const { acknowledged } = this.#state;
+    const { acknowledged } = this.#set.state;
     if (this.waitsForCheck) this.#check?.hurry();
     else this.#acknowledgeUpTo(acknowledged);
-    this.#pacer.update(acknowledged === this.#state.end, requiredCopies(this.#state));
+    this.#pacer.update(acknowledged === this.#set.state.end, this.#set.required);
   }
 
   #acknowledgeUpTo(end: number): void {
     if (end > this.#acknowledged) this.#progressAtMs = this.#clock.now();
     this.#acknowledged = end;
-    this.#complete.noteAcknowledged(end);
     this.#appends.acknowledge(end);
   }
 

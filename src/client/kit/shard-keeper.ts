@@ -12,7 +12,7 @@ import { CopySink, type Cut } from './copy/sink.ts';
 import type { Discards } from './discards.ts';
 import { GoneFollowers } from '../replica/gone-followers.ts';
 import { LedShard } from './led-shard.ts';
-import type { Standing } from './resignation.ts';
+import type { Standing } from '../replica/resignation.ts';
 import type { Catalog } from './storage/catalog.ts';
 import { LAST_RECORDS } from './storage/digest.ts';
 import type { ShardLog } from './storage/shard-log.ts';
@@ -263,7 +263,8 @@ export class ShardKeeper {
         standing: this.#options.standing,
         gone: this.gone,
         askNodes: this.#options.askNodes,
-        isUncompared: this.#options.uncompared?.has(shard) === true,
+        uncomparedForMs: () => this.#options.uncompared?.forMs(shard) ?? null,
+        acknowledgedBefore: this.#options.catalog.acknowledgedEnd(log),
         onCompared: () => onOpened(shard),
         onChange: () => onChange(shard),
         onFailure,

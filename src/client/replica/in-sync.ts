@@ -33,6 +33,8 @@ export interface CopyState {
   readonly lack: Lack | null;
   /** Since when the copy has been waiting for the leader, or `null` if the leader is waiting for the copy. */
   readonly waitsSinceMs: number | null;
+  /** Set from when the copy has shown a log that it must give up, until it shows one that continues the leader's. */
+  readonly differs?: true;
 }
 
 /** Since when a copy has been behind. It has caught up once it has every record below `until`. */
@@ -96,8 +98,8 @@ export type InSyncEvent =
   /** The copy will not take the records that it lacks, so its lag counts as over the limit. */
   | { readonly type: 'refuses'; readonly copy: string; readonly nowMs: number }
   /**
-   * Copies that lack the newest records are about to return to the set, because the leader has acknowledged only those
-   * below `acknowledged`. The others must wait for those copies again.
+   * Copies that lack the newest records are about to join the set, because the leader has acknowledged only those below
+   * `acknowledged`. The newer records must wait for those copies too.
    */
   | { readonly type: 'recalled'; readonly acknowledged: number }
   /** The leader is about to send a report. */
@@ -139,7 +141,13 @@ export function afterEvent(state: InSyncState, event: InSyncEvent): InSyncState 
     case 'appended':
       return acknowledge(withEnd(state, event.end, event.nowMs));
     case 'attached':
-      return acknowledge(withCopy(state, event, (copy) => ({ ...copy, end: event.end, isAttached: true })));
+      return acknowledge(
+        withCopy(state, event, ({ differs: _differs, ...copy }) => ({
+          ...copy,
+          end: event.end,
+          isAttached: true,
+        })),
+      );
     case 'acked':
       return acknowledge(
         withCopy(state, event, (copy) => ({ ...copy, end: Math.max(event.end, copy.end ?? 0) })),
@@ -160,6 +168,7 @@ export function afterEvent(state: InSyncState, event: InSyncEvent): InSyncState 
       return withCopy(state, event, () => ({
         ...UNKNOWN,
         lack: { sinceMs: -Infinity, until: state.end, hadGrace: true },
+        differs: true,
       }));
     case 'refuses':
       return withCopy(state, event, (copy) => ({

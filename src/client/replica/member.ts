@@ -7,7 +7,7 @@ import { firstOf } from '../../platform/text/lists.ts';
 import { sleep } from '../../platform/waits.ts';
 import type { BrokerAnswers } from '../../protocol/index.ts';
 import type { Connecting } from '../connecting/connection-options.ts';
-import type { Standing } from '../kit/resignation.ts';
+import type { Standing } from './resignation.ts';
 import type { BrokerClientOptions } from '../session/broker-client-options.ts';
 import { BrokerClient } from '../session/broker-client.ts';
 import type { ViewUpdate } from '../session/broker-view.ts';
@@ -115,7 +115,7 @@ export class Member<L extends Led> {
     identity.onRenewal = () => log.warn({}, RENEWAL_WARNING);
     const client = (this.client = this.#newClient());
     this.awake = new AwakeClock(clock);
-    this.uncompared = new UncomparedCopies(id, identity.stoppedCleanly);
+    this.uncompared = new UncomparedCopies(id, identity.stoppedCleanly, clock);
     this.reporter = new Reporter(client, clock, this.led);
     this.confirmer = new Confirmer(client, clock, this.led);
     this.#copyReporter = new CopyReporter(client, layer.positions);

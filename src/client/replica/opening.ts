@@ -1,5 +1,8 @@
 import { isAhead, type LogPosition } from '../../../placement/model/shard/newest.ts';
 
+/** For this long, an uncompared copy accepts only a copy in sync as its witness, ms. After a power cut, most machines are back by then. */
+const IN_SYNC_WITNESS_MS = 15_000;
+
 /** The end of a log when an epoch began. */
 interface Start extends LogPosition {
   readonly epoch: number;
@@ -17,7 +20,9 @@ export class Opening {
   readonly #isUncompared: boolean;
   /** The copies that have shown a log which is not ahead. */
   readonly #witnesses = new Set<string>();
-  /** Where this process began to lead without a witness, because it was the only copy in sync. */
+  /** The lapsed copies that have shown their logs, after the wait for a copy in sync had ended. */
+  readonly #lapsedWitnesses = new Set<string>();
+  /** Where this process began to lead without a witness in sync. */
   #unwitnessed: Start | undefined;
 
   /** @param before The opening of the previous epoch, if this process led then. */
@@ -39,11 +44,25 @@ export class Opening {
   }
 
   /**
-   * Whether the leader must wait for one of the other copies in sync. A witness counts only while it is among them, since
-   * one that has left may have shown an empty disk.
+   * Records that a lapsed copy has shown its log. That log cannot prove that the leader's is whole, but with it two copies
+   * have kept their disks. So after a while the leader goes on, and in doubt the other copies are set aside, not cut.
+   *
+   * @param uncomparedForMs How long the leader's copy has been uncompared.
    */
-  awaitsWitness(others: readonly string[]): boolean {
-    return this.#isUncompared && others.length > 0 && !others.some((id) => this.#witnesses.has(id));
+  noteLapsed(copy: string, uncomparedForMs: number): void {
+    if (uncomparedForMs < IN_SYNC_WITNESS_MS) return;
+    this.#lapsedWitnesses.add(copy);
+    this.#unwitnessed ??= this.#start;
+  }
+
+  /**
+   * Whether the leader must wait for another copy. A witness counts only while the row names it as in sync or lapsed, since
+   * it may otherwise have shown an empty disk.
+   */
+  awaitsWitness(others: readonly string[], lapsed: readonly string[] = []): boolean {
+    const hasWitness =
+      others.some((id) => this.#witnesses.has(id)) || lapsed.some((id) => this.#lapsedWitnesses.has(id));
+    return this.#isUncompared && others.length > 0 && !hasWitness;
   }
 
   /** Takes the other copies in sync of a row that waits for the leader's confirmation. */

@@ -1,8 +1,8 @@
 import {
   awaitedCopies,
+  findHolder,
   isServing,
   rowCause,
-  soundCopies,
   splitShard,
   type ShardCause,
 } from '../../../placement/model/index.ts';
@@ -212,11 +212,12 @@ export function isDurable({ resources }: StateView, shard: string): boolean {
   return resources.get(splitShard(shard).resource)?.durable === true;
 }
 
-/** Whether nobody serves the shard at this epoch, although a copy in sync is up. */
+/** Whether nobody serves the shard at this epoch, although a complete copy is up. */
 export function isVacant({ brokers }: StateView, row: AssignmentRow): boolean {
   const { state, leader, inSync } = row;
   const serves = (id: string): boolean => isServing(brokers.get(id));
   return (
-    (state === 'draining' || !serves(leader) || !inSync.includes(leader)) && soundCopies(row).some(serves)
+    (state === 'draining' || !serves(leader) || !inSync.includes(leader)) &&
+    findHolder(row, serves) !== undefined
   );
 }

@@ -1,4 +1,4 @@
-import { hasOwnPace, splitShard } from '../../../placement/model/index.ts';
+import { hasFeature, hasOwnPace, splitShard } from '../../../placement/model/index.ts';
 import type { ShardResult } from '../../protocol/index.ts';
 import type { Batchable, RowResult } from '../../command/index.ts';
 import { assignmentWithId, type AssignmentRow, type StateView } from '../../state/index.ts';
@@ -100,17 +100,24 @@ function noteShards(leaderTerm: LeaderTerm, state: StateView, params: ReportPara
       noted.results.set(at, row);
       continue;
     }
-    const { failing, ...facts } = reported;
+    const { failing, lapsed, ...facts } = reported;
     const isAboutHandler =
       failing !== undefined && hasOwnPace(state.resources.get(splitShard(row.shard).resource), state);
     if (reported.release && !isAboutHandler) noted.released.push(row);
     // Brokers name a shard by its id, but the log names it by its key, which differs after a rename.
-    const shard = { ...facts, shard: row.shard, ...(isAboutHandler && { failing }) };
+    const shard = {
+      ...facts,
+      shard: row.shard,
+      ...(isAboutHandler && { failing }),
+      ...(lapsed && hasFeature(state, 'lapsedCopies') && { lapsed }),
+    };
     if (noteOffsets(leaderTerm, state, shard, row)) noted.affectsPlan = true;
 
     const changesInSync = shard.inSync !== null && !sameCopies(shard.inSync, row.inSync);
+    const endsLapse = row.lapsed?.some((id) => lapsed?.includes(id) === false) === true;
     const hasJustDrained = shard.drained && !row.drained;
-    if (changesInSync || isAboutHandler) noted.changes.push({ at, shard, row, onlyDrains: false });
+    if (changesInSync || endsLapse || isAboutHandler)
+      noted.changes.push({ at, shard, row, onlyDrains: false });
     else if (hasJustDrained) noted.changes.push({ at, shard, row, onlyDrains: true });
     else noted.results.set(at, ACCEPTED);
   }
@@ -174,6 +181,7 @@ async function writeChanges(
       inSync: shard.inSync,
       drained: shard.drained,
       ...(shard.failing !== undefined && { failing: shard.failing }),
+      ...(shard.lapsed !== undefined && { lapsed: shard.lapsed }),
     }));
     const rows = await write(leaderTerm, { type: 'report', broker, incarnation, shards });
     part.forEach(({ at }, n) => results.set(at, resultOf(rows[n])));

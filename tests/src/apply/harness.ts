@@ -121,6 +121,7 @@ export class Harness {
         generation: s.generation ?? this.assignment(s.shard).generation,
         inSync: s.inSync ?? null,
         drained: s.drained ?? false,
+        ...(s.lapsed && { lapsed: s.lapsed }),
       })),
     });
     return (value as RowResult[]).map((row) => row.result);
@@ -161,6 +162,7 @@ interface Reported {
   generation?: number;
   inSync?: string[];
   drained?: boolean;
+  lapsed?: string[];
 }
 
 type Registration = Extract<Command, { type: 'registerBroker' }>['broker'];

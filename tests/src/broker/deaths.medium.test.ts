@@ -29,7 +29,8 @@ it.each([
 ])('%s stays in sync if it throws when %s vanishes', async (thrower, lost) => {
   const { world, row, crash } = await replicated();
   world.processOf(lost).stall();
-  await world.advance(300);
+  // The nodes can tell that a broker has vanished only once its heartbeat is late, whenever the last one came.
+  await world.advance(1_300);
   crash(thrower);
   await world.advance(2_000);
   world.startBroker(thrower);

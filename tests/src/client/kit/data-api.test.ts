@@ -37,7 +37,7 @@ describe('the data API of a broker', () => {
   function led(epoch: number): LedShard {
     const one = {
       recordEpoch: epoch,
-      readableEnd: 1,
+      readableFrom: () => ({ until: 1, end: 1 }),
       append: () => disk.wait(7),
       row: {},
       rounds: { join: async () => {} },
@@ -127,7 +127,7 @@ describe('the data API of a broker', () => {
     [{ from: 1_501 }, undefined, 0],
   ])('reads %j of 1,500 acknowledged records from %s on: %d records', async (fields, first, count) => {
     const read = async (_from: number, limit: number) => someRecords(limit, 1);
-    served = Object.assign(led(3), { readableEnd: 1_500, read });
+    served = Object.assign(led(3), { readableFrom: () => ({ until: 1_500, end: 1_500 }), read });
     ask('read', fields);
     await disk.release();
     const found = answers[0]?.['records'] as { offset: number }[];

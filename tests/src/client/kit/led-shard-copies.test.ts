@@ -16,7 +16,7 @@ const ROW = shownRow('s/0', ['b1', 'b2', 'b3'], { inSync: ['b1', 'b2'] });
 const FENCE = { state: 'draining', generation: 6, epoch: 6, move: staged({ step: 'fenced' }) } as const;
 
 /** The leader b1 at epoch 5, whose log opens with some records of epoch 4. */
-async function leading({ records = 0, copyRate = 1_000, check, ...fields }: Options = {}) {
+async function leading({ records = 0, copyRate = 1_000, check, own, ...fields }: Options = {}) {
   const [clock, disk] = [new VirtualClock({ thorough: true }), new ManualStore()];
   const log = await logsOf(await RecordStore.open(disk)).openShard(ROW.shard, 1);
   await log.append(someRecords(records, 4));
@@ -30,6 +30,7 @@ async function leading({ records = 0, copyRate = 1_000, check, ...fields }: Opti
     reads: new SyncTimes(clock),
     copyRate,
     check,
+    ...own,
     onChange: () => void calls.changes++,
     onFailure: (error) => void calls.failures.push(error),
   });
@@ -52,6 +53,7 @@ async function leading({ records = 0, copyRate = 1_000, check, ...fields }: Opti
 type Options = Partial<WatchedAssignment> & {
   records?: number;
   copyRate?: number;
+  own?: { acknowledgedBefore?: number; uncomparedForMs?: () => number };
   check?: { isRunning: boolean; hurry(): void };
 };
 type Rig = Awaited<ReturnType<typeof leading>>;
@@ -243,7 +245,7 @@ describe('a leader', () => {
     const appends = [await append(2), await append(1), await append(3)];
     led.acknowledge('b2', 1, 5);
     await clock.settle();
-    expect([appends.map(({ now }) => now), led.readableEnd]).toEqual([[0, 2, 'waiting'], 5]);
+    expect([appends.map(({ now }) => now), led.readableFrom(0).end]).toEqual([[0, 2, 'waiting'], 5]);
   });
 
   it('takes 1,000 records in one append, but not 1,001', async () => {
@@ -269,7 +271,7 @@ describe('a leader', () => {
   });
 
   it('that is the only copy in sync returns the records of earlier epochs at once', async () => {
-    expect((await leading({ records: 2, inSync: ['b1'] })).led.readableEnd).toBe(2);
+    expect((await leading({ records: 2, inSync: ['b1'] })).led.readableFrom(0).end).toBe(2);
   });
 
   it.each([
@@ -314,7 +316,7 @@ describe('a leader with too few copies in sync', () => {
       { code: 'outcome_unknown' },
       { code: 'too_few_in_sync' },
     ]);
-    expect([led.readableEnd, log.end]).toEqual([0, 1]);
+    expect([led.readableFrom(0).end, log.end]).toEqual([0, 1]);
   });
 
   it('keeps a full copy in the set while only a lost report has proposed another', async () => {
@@ -331,7 +333,7 @@ describe('a leader with too few copies in sync', () => {
     clock.jump(10_001);
     led.answered(led.change() ?? led.offsets(), true);
     expect((await append()).now).toMatchObject({ code: 'too_few_in_sync' });
-    expect(() => led.readableEnd).toThrow(/minInSync/);
+    expect(() => led.readableFrom(0).end).toThrow(/minInSync/);
   });
 });
 
@@ -445,3 +447,52 @@ it.each([
     expect((await append()).now === 'waiting').toBe(waits);
   },
 );
+
+describe('the last copy of a shard', () => {
+  const LAST = { records: 5, inSync: ['b1'], minInSync: 2 };
+
+  it('serves the records that it knows to be acknowledged, with an end that covers the doubtful ones', async () => {
+    const { led } = await leading({ ...LAST, own: { acknowledgedBefore: 3 } });
+    expect(led.readableFrom(2)).toEqual({ until: 3, end: 5 });
+    for (const offset of [3, 5, 9]) expect(() => led.readableFrom(offset)).toThrow(/minInSync/);
+  });
+
+  it('answers a read at its end if no record is in doubt', async () => {
+    const { led } = await leading({ ...LAST, own: { acknowledgedBefore: 5 } });
+    expect(led.readableFrom(5)).toEqual({ until: 5, end: 5 });
+  });
+});
+
+describe('an uncompared leader whose other copy in sync is down', () => {
+  it.each([
+    { forMs: 14_000, lapsed: ['b3'], awaits: true },
+    { forMs: 15_000, lapsed: ['b3'], awaits: false },
+    { forMs: 600_000, lapsed: undefined, awaits: true },
+  ])('takes only a lapsed copy as its witness, after 15 s: %j', async ({ forMs, lapsed, awaits }) => {
+    const own = { uncomparedForMs: () => forMs };
+    const { led, follow } = await leading({ records: 2, state: 'assigning', lapsed, own });
+    follow('b3', 1, 4);
+    expect(led.awaitsComparison).toBe(awaits);
+  });
+
+  it('has the cluster forget a lapsed copy that is ahead of it, before that copy is set aside', async () => {
+    const own = { uncomparedForMs: () => 15_000 };
+    const { clock, row, led, follow } = await leading({
+      records: 2,
+      state: 'assigning',
+      lapsed: ['b3'],
+      own,
+    });
+    const ask = async () => {
+      const { got } = follow('b3', 3, 4);
+      await clock.settle();
+      return got;
+    };
+    expect(await ask()).toEqual(['refused']);
+    const active = { ...row, state: 'active', inSync: ['b1'] } as const;
+    led.update({ ...active, generation: 6, lapsed: ['b2', 'b3'] });
+    expect(led.change()).toMatchObject({ inSync: ['b1'], lapsed: ['b2'] });
+    led.update({ ...active, generation: 7, lapsed: ['b2'] });
+    expect(await ask()).toEqual(['truncate']);
+  });
+});

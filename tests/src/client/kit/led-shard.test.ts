@@ -286,11 +286,11 @@ describe('the leader of a shard', () => {
   it('returns no records after a change of leader until the in-sync copies have what its log held at the start', async () => {
     await w.outcome(log.append([{ epoch: 3, payload: payload('acknowledged by another') }]));
     const led = lead();
-    expect(() => led.readableEnd).toThrow(/has a new leader that is not ready yet/);
+    expect(() => led.readableFrom(0).end).toThrow(/has a new leader that is not ready yet/);
     led.follow({ broker: 'b2', incarnation: 1, end: 0, lastEpoch: 0, send });
-    expect(() => led.readableEnd).toThrow(/has a new leader that is not ready yet/);
+    expect(() => led.readableFrom(0).end).toThrow(/has a new leader that is not ready yet/);
     led.acknowledge('b2', 1, 1);
-    expect(led.readableEnd).toBe(1);
+    expect(led.readableFrom(0).end).toBe(1);
   });
 
   it("ignores the records of a copy's older registration", async () => {
@@ -342,7 +342,7 @@ describe('the leader of a shard', () => {
       expect(led.isBehind).toBe(true);
       await expect(append).rejects.toMatchObject({ code: 'outcome_unknown' });
       await expect(led.append([payload('x')])).rejects.toMatchObject({ code: 'unavailable' });
-      expect(() => led.readableEnd).toThrow(/another copy has records that its leader lacks/);
+      expect(() => led.readableFrom(0).end).toThrow(/another copy has records that its leader lacks/);
       expect(led.change()).toMatchObject({ generation: 5, inSync: ['b2'] });
     });
 

@@ -78,7 +78,7 @@ describe('a broker that is named leader', () => {
     expect([keeper.led.size, net.open]).toEqual([0, []]);
     disk.writing.release();
     await clock.settle();
-    expect(keeper.led.get('s/0')?.readableEnd).toBe(1);
+    expect(keeper.led.get('s/0')?.readableFrom(0).end).toBe(1);
   });
 
   it('counts a lag on if its row changes again while it opens the next epoch', async () => {

@@ -1,40 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { CompleteCopies } from '../../../../src/client/kit/complete-copies.ts';
-import { openInSync } from '../../../../src/client/replica/in-sync.ts';
-import { listHeirs } from '../../../../src/client/kit/resignation.ts';
-import { assignment } from '../../../support/rows.ts';
-
-describe('the copies that have every acknowledged record', () => {
-  function setUp() {
-    const incarnations = { b2: 1 };
-    const row = assignment('stream:orders/0', ['b1', 'b2'], { inSync: ['b1', 'b2'], generation: 5 });
-    const complete = new CompleteCopies((id) => incarnations[id]);
-    complete.noteRow(row);
-    complete.noteAcknowledged(100);
-    const isComplete = () => {
-      complete.noteRow(row);
-      complete.noteInSync(openInSync({ self: 'b1', row, end: 100, nowMs: 0 }));
-      return complete.has('b2');
-    };
-    return { incarnations, complete, isComplete };
-  }
-
-  it('do not include a broker that has registered again, although an old row has it in sync', () => {
-    const { incarnations, complete, isComplete } = setUp();
-    expect(isComplete()).toBe(true);
-    incarnations.b2 = 2;
-    expect(isComplete()).toBe(false);
-    complete.noteCompared({ broker: 'b2', incarnation: 2 }, 0, 100);
-    expect(isComplete()).toBe(false);
-  });
-
-  it('include that broker once it has shown the records', () => {
-    const { incarnations, complete, isComplete } = setUp();
-    incarnations.b2 = 2;
-    complete.noteCompared({ broker: 'b2', incarnation: 2 }, 100, 100);
-    expect(isComplete()).toBe(true);
-  });
-});
+import { listHeirs } from '../../../../src/client/replica/resignation.ts';
 
 describe('a leader', () => {
   function heirs(shard = {}, { b1 = {}, b2 = {}, ...standing } = {}) {

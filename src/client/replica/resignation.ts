@@ -5,8 +5,7 @@
 // - One follower may be at fault itself, so a second broker must agree, unless an operator takes the leader away.
 // - With `minInSync` 1 the leader can go on alone, and its producers may reach no other broker. So it resigns only
 //   when an operator takes it away.
-// - The leader leaves the in-sync set when it resigns, and returns only by copying from its successor. So a
-//   leadership cannot go round among brokers that are all cut from each other.
+// - An heir must not be unreachable itself. So a leadership cannot go round among brokers that are all cut from each other.
 import { isServing } from '../../../placement/model/broker/broker.ts';
 import type { WatchedAssignment, WatchedBroker } from '../../protocol/index.ts';
 

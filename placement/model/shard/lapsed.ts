@@ -1,0 +1,66 @@
+// What a row remembers of the copies that have left its in-sync set. docs/internals/failover.md has the proof.
+import type { Assignment } from './assignment.ts';
+import { hasFailed, soundCopies } from './copy-facts.ts';
+
+type Lapses = Pick<Assignment, 'lapsed' | 'eligible'>;
+
+/**
+ * Returns `next` with the lapsed and eligible copies that follow from a change. A copy that leaves the in-sync set has
+ * *lapsed*. It is also *eligible* for as long as the set stays below `minInSync`, since nothing is acknowledged then.
+ *
+ * @param keepsLog Whether a copy still has the log that it had in the set. One that does not is forgotten.
+ */
+export function withLapses<Row extends Assignment>(
+  next: Row,
+  before: Lapses & Pick<Assignment, 'inSync'>,
+  minInSync = 1,
+  keepsLog: (copy: string) => boolean = () => true,
+): Row {
+  const { replicas, inSync } = next;
+  if (inSync.length === replicas.length) return withoutLapses(next);
+  const isOut = (id: string): boolean => !inSync.includes(id) && !hasFailed(next, id) && keepsLog(id);
+  const lapsed = replicas.filter((id) => isOut(id) && (before.inSync.includes(id) || hasLapsed(before, id)));
+  const eligible = inSync.length < minInSync ? lapsed.filter((id) => isComplete(before, id)) : [];
+  return {
+    ...withoutLapses(next),
+    ...(lapsed.length > 0 && { lapsed }),
+    ...(eligible.length > 0 && { eligible }),
+  };
+}
+
+/** Returns the row without its lapsed and eligible copies, for a change after which their logs prove nothing. */
+export function withoutLapses<Row extends Lapses>(row: Row): Row {
+  if (row.lapsed === undefined) return row;
+  const { lapsed: _lapsed, eligible: _eligible, ...plain } = row;
+  return plain as Row;
+}
+
+export function hasLapsed({ lapsed }: Lapses, broker: string): boolean {
+  return lapsed?.includes(broker) === true;
+}
+
+/** Whether the broker's copy has every acknowledged record: it is in sync, or eligible. */
+export function isComplete(row: Lapses & Pick<Assignment, 'inSync'>, broker: string): boolean {
+  return row.inSync.includes(broker) || row.eligible?.includes(broker) === true;
+}
+
+/**
+ * Returns the copies that may take the shard over. The eligible ones count only while no sound copy in sync is on a
+ * serving broker, because a leader that runs does not ask them before it answers a read.
+ */
+export function successorsOf(
+  row: Pick<Assignment, 'leader' | 'inSync' | 'eligible' | 'failedCopies'>,
+  serves: (broker: string) => boolean,
+): readonly string[] {
+  const sound = soundCopies(row);
+  const others = sound.filter((id) => id !== row.leader);
+  return row.eligible === undefined || sound.some(serves) ? others : [...others, ...row.eligible];
+}
+
+/** Returns a serving broker whose copy has every acknowledged record and has not failed, if there is one. */
+export function findHolder(
+  row: Pick<Assignment, 'inSync' | 'eligible' | 'failedCopies'>,
+  serves: (broker: string) => boolean,
+): string | undefined {
+  return soundCopies(row).find(serves) ?? row.eligible?.find(serves);
+}

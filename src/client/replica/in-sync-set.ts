@@ -1,0 +1,235 @@
+import { hasLapsed } from '../../../placement/model/shard/lapsed.ts';
+import type { EvenkeelError } from '../../errors.ts';
+import type { Clock } from '../../platform/clock.ts';
+import type { WatchedAssignment } from '../../protocol/index.ts';
+import { appendRefusal } from '../session/min-in-sync.ts';
+import {
+  afterEvent,
+  isWhole,
+  lagMs,
+  mayLeaveAtOnce,
+  openInSync,
+  REPLICA_LAG_MS,
+  requiredCopies,
+  setToReport,
+  type InSyncEvent,
+  type InSyncState,
+} from './in-sync.ts';
+import { listHeirs, type Standing } from './resignation.ts';
+
+/** A connected copy that lags by less than this evidently reaches its leader, ms. */
+const KEEPS_UP_MS = 2_000;
+
+interface Options {
+  readonly self: string;
+  readonly row: WatchedAssignment;
+  /** The end of the leader's log when the epoch begins. */
+  readonly end: number;
+  readonly clock: Pick<Clock, 'now'>;
+  /** The set of this broker's leadership in the previous epoch, if its lags carry over. */
+  readonly before: InSyncSet | undefined;
+  /** Returns what the broker knows of the others. Without it, the leader never resigns. */
+  readonly standing: (() => Standing) | undefined;
+  /** Called after each event, which may let appends be answered. */
+  readonly onEvent?: () => void;
+}
+
+/** The fields of a report that change the copies of a row. */
+export interface SetReport {
+  readonly inSync: readonly string[];
+  readonly lapsed: readonly string[];
+}
+
+/** What only a layer knows about its copies. */
+export interface CopyJudge {
+  /** Whether a copy that is out of sync may join. It must lack no acknowledged record. */
+  mayJoin(copy: string): boolean;
+  /** Whether the copies that would remain are enough, and sound. */
+  canSpare(copy: string): boolean;
+}
+
+/**
+ * Decides, for one epoch of a leader, which copies join and leave the in-sync set, and when the leader resigns. The kit and
+ * `manageCopies` both use it, and only tell it what their copies have.
+ */
+export class InSyncSet {
+  /** The newest row from the watch. `state.row` is newer while the watch has yet to show an accepted report. */
+  row: WatchedAssignment;
+  #state: InSyncState;
+  readonly #options: Omit<Options, 'before'>;
+  readonly #sharedBefore: number;
+  /** The report by which this leader resigns, once it is sent. It may take effect for as long as its generation lasts. */
+  #resignation: { readonly generation: number; readonly inSync: readonly string[] } | null = null;
+
+  constructor({ before, ...options }: Options) {
+    const { self, row, end, clock } = options;
+    this.row = row;
+    this.#options = options;
+    this.#sharedBefore = before === undefined ? 0 : before.#sharedEnd;
+    this.#state = openInSync({ self, row, end, nowMs: clock.now(), before: before?.state });
+  }
+
+  get state(): InSyncState {
+    return this.#state;
+  }
+
+  /** The copies that must have a record before it is acknowledged, the leader's among them. */
+  get required(): readonly string[] {
+    return requiredCopies(this.#state);
+  }
+
+  get followers(): string[] {
+    return this.#state.row.inSync.filter((id) => id !== this.#state.self);
+  }
+
+  /** The error for appends while too few copies are in sync. Nothing may be acknowledged then, or eligible copies would lack it. */
+  get refusal(): EvenkeelError | null {
+    return appendRefusal(this.row, this.#state.row.inSync);
+  }
+
+  /** Whether this leader has asked to leave the set. It serves nothing then, since another may lead already. */
+  get hasResigned(): boolean {
+    const { row, self } = this.#state;
+    return this.#resignation?.generation === row.generation || !row.inSync.includes(self);
+  }
+
+  /** Whether the cluster has yet to learn that this leader resigns. */
+  get isResigning(): boolean {
+    const { row, self } = this.#state;
+    return row.inSync.includes(self) && (this.hasResigned || this.#heirs().length > 0);
+  }
+
+  /** Whether heartbeats must report the offsets, because a move is under way or a copy is out of sync. */
+  get needsOffsetReports(): boolean {
+    return this.row.move !== null || this.#state.row.inSync.length < this.row.replicas.length;
+  }
+
+  take(event: InSyncEvent): void {
+    this.#state = afterEvent(this.#state, event);
+    this.#options.onEvent?.();
+  }
+
+  update(row: WatchedAssignment): void {
+    this.row = row;
+    this.take({ type: 'row', row, nowMs: this.#options.clock.now() });
+  }
+
+  lagMs(copy: string): number {
+    return lagMs(this.#state, copy, this.#options.clock.now());
+  }
+
+  /** Whether the copy is connected and has every record. */
+  isWhole(copy: string): boolean {
+    return isWhole(this.#state, copy);
+  }
+
+  /** Whether the cluster may still rely on the copy's log, so that the copy must not give it up. */
+  isReliedOn(copy: string): boolean {
+    return this.required.includes(copy) || hasLapsed(this.row, copy) || !this.#isRowNewest;
+  }
+
+  /** Returns the copies in sync that lack some of the leader's records. */
+  awaitedCopies(): string[] {
+    const { copies, end } = this.#state;
+    return this.followers.filter((id) => (copies.get(id)?.end ?? 0) < end);
+  }
+
+  /** Lets a copy that is gone leave at once, if enough others keep up. Returns whether there is now something to report. */
+  goOnWithout(copy: string): boolean {
+    const nowMs = this.#options.clock.now();
+    const isLeaving = this.lagMs(copy) === Infinity;
+    if (isLeaving || !mayLeaveAtOnce(this.#state, copy, this.row.minInSync ?? 1, nowMs)) return false;
+    this.take({ type: 'refuses', copy, nowMs });
+    return true;
+  }
+
+  /**
+   * Returns the set to report now, or `null` if nothing has to change. The caller passes what it sends to `reported`, and calls
+   * this only while the last report has its result.
+   */
+  next(judge: CopyJudge): readonly string[] | null {
+    const { row, self } = this.#state;
+    if (!row.inSync.includes(self)) return null;
+    if (this.#resignation?.generation === row.generation) return this.#resignation.inSync;
+    const heirs = this.#heirs();
+    if (heirs.length > 0) {
+      this.#resignation = { generation: row.generation, inSync: heirs };
+      return heirs;
+    }
+    const nowMs = this.#options.clock.now();
+    for (const copy of this.#cutOffFromFence())
+      if (judge.canSpare(copy)) this.take({ type: 'refuses', copy, nowMs });
+    const change = setToReport(this.#state, nowMs, (id) => this.mayReturn(id) && judge.mayJoin(id));
+    if (change?.length === 1 && this.#keepsLastFollowers) return null;
+    const endsLapse = this.#isRowNewest && this.row.lapsed?.some((id) => this.#differs(id)) === true;
+    return change ?? (endsLapse ? row.inSync : null);
+  }
+
+  /**
+   * Whether nothing speaks against a copy's return to the set. An idle copy lacks nothing even over a link that has failed,
+   * and would only hold up the next append. A shard that needs the copy takes that risk.
+   */
+  mayReturn(copy: string): boolean {
+    if (this.lagMs(copy) > REPLICA_LAG_MS) return false;
+    return this.needs(copy) || this.followers.length === 0 || !this.#isCutOff(copy);
+  }
+
+  /** Whether appends or a move wait for the copy to be in sync. */
+  needs(copy: string): boolean {
+    return this.refusal !== null || this.row.move?.to === copy;
+  }
+
+  /** Notes that a report with this set is about to be sent, and returns its fields. */
+  reported(inSync: readonly string[]): SetReport {
+    this.take({ type: 'reported', inSync });
+    return { inSync, lapsed: this.row.replicas.filter((id) => !inSync.includes(id) && !this.#differs(id)) };
+  }
+
+  /**
+   * Whether this leader is stopping, and its followers lack nothing although they have not come back since a fence. They
+   * hold no append up, and without one of them in the set, nobody could take over after the exit.
+   */
+  get #keepsLastFollowers(): boolean {
+    const { self, copies, end } = this.#state;
+    if (this.#options.standing?.().brokers.get(self)?.shutdown === undefined) return false;
+    const isUnseen = (id: string): boolean => copies.get(id)?.end === null && !this.#differs(id);
+    return end <= this.#sharedEnd && this.followers.every(isUnseen);
+  }
+
+  /** The offset below which all copies in sync are known to have every record. */
+  get #sharedEnd(): number {
+    return Math.max(this.#sharedBefore, this.#state.acknowledged);
+  }
+
+  get #isRowNewest(): boolean {
+    return this.row.generation >= this.#state.row.generation;
+  }
+
+  #differs(copy: string): boolean {
+    return this.#state.copies.get(copy)?.differs === true;
+  }
+
+  #isCutOff(copy: string): boolean {
+    return this.#options.standing?.().cutOff.has(copy) === true;
+  }
+
+  #heirs(): readonly string[] {
+    const standing = this.#options.standing?.();
+    if (standing === undefined || (standing.cutOff.size === 0 && !standing.isExiting)) return [];
+    if (this.row.state === 'assigning') return [];
+    const { row, copies } = this.#state;
+    const eligible = (this.#isRowNewest && this.row.eligible) || [];
+    const isComplete = (id: string): boolean =>
+      (row.inSync.includes(id) || eligible.includes(id)) && !this.#differs(id);
+    const keepsUp = (id: string): boolean =>
+      copies.get(id)?.isAttached === true && this.lagMs(id) < KEEPS_UP_MS;
+    return listHeirs({ ...this.row, inSync: row.inSync, isComplete, keepsUp }, standing);
+  }
+
+  /** Returns the copies that a fence would wait for in vain, because they cannot reach this leader. */
+  #cutOffFromFence(): readonly string[] {
+    const { state, move } = this.row;
+    if (state !== 'draining' || move === null || !this.isWhole(move.to)) return [];
+    return this.#state.row.inSync.filter((id) => this.#isCutOff(id) && !this.isWhole(id));
+  }
+}
