@@ -19,7 +19,11 @@ const UPLOAD = Buffer.alloc(6 * MIB);
 
 async function usedBytes(): Promise<number> {
   // The second collection waits until the buffers of the first have been freed.
-  for (let round = 0; round < 2; round++) await nextTurn().then(collectGarbage);
+  for (let round = 0; round < 2; round++) {
+    await nextTurn();
+    // With any argument, even `undefined`, Node 24 and later collect only the young objects.
+    collectGarbage();
+  }
   const { heapUsed, arrayBuffers } = process.memoryUsage();
   return heapUsed + arrayBuffers;
 }
