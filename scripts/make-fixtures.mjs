@@ -20,6 +20,7 @@ import { checkpointed } from './fixtures/checkpointed.mjs';
 import { compacted } from './fixtures/compacted.mjs';
 import { everyField } from './fixtures/every-field.mjs';
 import { kafkaRun } from './fixtures/kafka-run.mjs';
+import { managedCopies } from './fixtures/managed-copies.mjs';
 import { midDeploy } from './fixtures/mid-deploy.mjs';
 import { randomLogs } from './fixtures/random-logs.mjs';
 import { BROKERS, NODES, ReleaseCluster, until } from './fixtures/release-cluster.mjs';
@@ -50,7 +51,7 @@ async function save(name, cluster, more = {}) {
     (path) => !LEFT_OUT.test(path) && statSync(join(data, path)).isFile(),
   );
   const files = Object.fromEntries(paths.map((path) => [path, readFileSync(join(data, path), 'base64')]));
-  if (cluster.canRestore) rows.dropped = await droppedCopies(cluster);
+  if (cluster.canRestore && existsSync(join(data, BROKERS[0]))) rows.dropped = await droppedCopies(cluster);
   write(name, { ...rows, ...more, records: cluster.records, files });
 }
 
@@ -167,6 +168,11 @@ async function saveNewestFormats(tree) {
     const fresh = await emptyCluster(tree);
     await checkpointed(fresh);
     await save('checkpointed', fresh);
+  }
+  if (full.canManageCopies) {
+    const fresh = await emptyCluster(tree);
+    await managedCopies(fresh);
+    await save('managed-copies', fresh);
   }
   // Only 0.7.0 writes format 3 of `throttles.json`.
   if (existsSync(join(tree, 'src/kafka/run/sharing.ts')))

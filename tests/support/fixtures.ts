@@ -25,6 +25,7 @@ export const COMMITS = {
   '0.8.0': '89ca608b',
   '0.9.0': '0b2e9721',
   '0.10.0': '85f9a500',
+  '0.11.0': '7c415352',
 } as const;
 export type Release = keyof typeof COMMITS;
 /** The folder `unreleased` exists only while the sources write a format that no release has. */
@@ -38,6 +39,10 @@ export const SETS_OF_NEWEST_FORMATS: readonly FixtureSet[] = [
 ];
 /** The sets from 0.7.0 on, which have the scene `checkpointed`. */
 export const SETS_WITH_CHECKPOINT = SETS_OF_NEWEST_FORMATS.slice(SETS_OF_NEWEST_FORMATS.indexOf('0.7.0'));
+/** The sets from 0.11.0 on, which have the scene `managed-copies`. */
+export const SETS_WITH_MANAGED_COPIES = SETS_OF_NEWEST_FORMATS.slice(
+  SETS_OF_NEWEST_FORMATS.indexOf('0.11.0'),
+);
 /**
  * The scenes that every release has. 0.2.0 adds `restored`, 0.3.0 `mid-deploy` and `kafka-run`, 0.4.0 `stranded`, and 0.6.0
  * `compacted`.
