@@ -26,7 +26,7 @@ export const FIRST_RELEASES = {
  * leader raises it before it does anything else. So only code that reads stored data asks for a feature up to
  * the floor.
  */
-export const FLOOR_CLUSTER_VERSION = 8;
+export const FLOOR_CLUSTER_VERSION = 9;
 
 export const NEWEST_CLUSTER_VERSION = Math.max(...Object.keys(FIRST_RELEASES).map(Number));
 

@@ -1,5 +1,5 @@
-import { cutOffText, isAhead, isServing, splitShard, versionOf } from '../../placement/model/index.ts';
-import { adoptionProblem, versionRefusal } from '../command/index.ts';
+import { cutOffText, isAhead, isServing, splitShard } from '../../placement/model/index.ts';
+import { adoptionProblem } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { AdoptAnswer, AdoptParams, ControlNode } from '../node/index.ts';
 import { counted } from '../platform/text/counted.ts';
@@ -63,21 +63,10 @@ export async function adopt(
 
 function adoptableRow(state: StateView, { shard, from, expectedGeneration }: AdoptParams): AssignmentRow {
   const problem = adoptionProblem(state, { shard, broker: from });
-  if (problem !== null)
-    throw versionProblem(state, { shard, broker: from }) ?? new EvenkeelError(problem.code, problem.message);
+  if (problem !== null) throw new EvenkeelError(problem.code, problem.message);
   const row = state.assignments.get(shard) as AssignmentRow;
   if ((expectedGeneration ?? row.generation) === row.generation) return row;
   throw new EvenkeelError('stale', `${shard} is at generation ${row.generation}, not ${expectedGeneration}`);
-}
-
-/** Returns `upgrade_required` if only the cluster's version stands in the way of the adoption. */
-function versionProblem(
-  { assignments, brokers, resources, clusterVersion }: StateView,
-  wanted: { readonly shard: string; readonly broker: string },
-): EvenkeelError | null {
-  if (adoptionProblem({ assignments, brokers, resources }, wanted) !== null) return null;
-  const what = 'the adoption of a leader that waits for a comparison';
-  return versionRefusal({ version: versionOf('comparedLeaders'), what }, clusterVersion);
 }
 
 function isConnected({ leases: { liveness } }: LeaderTerm, state: StateView, id: string): boolean {

@@ -2,7 +2,6 @@ import { assignmentRow, protectionProblem, splitShard, type FinalAct } from '../
 import type { OperatorAnswer } from '../../placement/walk/index.ts';
 import { type RowResult } from '../command/index.ts';
 import {
-  addZeros,
   type BlockedPlacement,
   type Concerns,
   type ExplainAnswer,
@@ -43,7 +42,7 @@ const BLOCKING: ReadonlySet<string> = new Set([
  * params.
  */
 export function serveOperators(
-  { node, timings, clock }: Pick<ControlOptions, 'node' | 'timings' | 'clock'>,
+  { node, timings }: Pick<ControlOptions, 'node' | 'timings'>,
   leaderTerm: () => LeaderTerm,
 ): void {
   const { state } = node;
@@ -55,9 +54,9 @@ export function serveOperators(
     leaseMs: leaderTerm().lease().leaseMs,
     failoverMs: failoverMsAt(leaderTerm().nowMs(), timings, state),
   }));
-  node.serve('placement.plan', async ({ omitZeros = false }) => {
+  node.serve('placement.plan', async () => {
     const { value: plan, ...planning } = await leaderTerm().passes.reads.plan();
-    return { ...plan, ...planning, levels: omitZeros ? plan.levels : await addZeros(plan.levels, clock) };
+    return { ...plan, ...planning };
   });
   node.serve('placement.price', async (intent) => leaderTerm().passes.ask('preview', intent));
   node.serve('move.start', async (params) => startMove(leaderTerm(), state, params));
@@ -142,8 +141,6 @@ function concerns(leaderTerm: LeaderTerm, state: StateView, timings: BrokerTimin
     ...(spared.length > 0 && { spared }),
     ...(plan?.stops && { stops: plan.stops }),
     blocked: blocked(leaderTerm),
-    // Members of release 0.10.0 refuse an answer without this field, although they do not use it.
-    ...{ stuck: { count: 0, longest: null } },
     unheard,
     downAfterMs: leaderTerm.leases.liveness.patience * usualWaitMs(timings, state),
   };

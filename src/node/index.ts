@@ -29,4 +29,4 @@ export { commonVersion, obstacles, serveVersion, surveyVersions, type Survey } f
 export { compareClocks } from './clocks/compare.ts';
 export { NO_CLOCKS, WallClocks, type ClockStatus } from './clocks/wall-clocks.ts';
 export { tokenCreation } from './clocks/token-creation.ts';
-export { addZeros, addZerosLater, dropZeros } from './level-zeros.ts';
+export { addZerosLater } from './level-zeros.ts';

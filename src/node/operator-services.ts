@@ -257,9 +257,9 @@ export interface BrokerContacts {
 export interface OperatorServices {
   'placement.status': (params: NoParams) => Promise<PlacementStatus>;
   'placement.progress': (params: NoParams) => Promise<PlacementProgress>;
-  /** `levels.leaders` has zeros unless `omitZeros` is set, since a member of 0.10.0 passes the answer on as it is. */
+  /** `levels.leaders` leaves out the counts of zero. A Raft leader of 0.11.0 does that only if it gets `omitZeros`. */
   'placement.plan': (params: {
-    readonly omitZeros?: boolean;
+    readonly omitZeros: true;
   }) => Promise<Plan & Pick<PlacementStatus, 'planningForMs' | 'postponed'> & { readonly revision: number }>;
   'placement.price': (params: Intent) => Promise<Preview>;
   'cluster.concerns': (params: NoParams) => Promise<Concerns>;

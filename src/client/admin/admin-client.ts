@@ -23,8 +23,6 @@ const ANSWER_GRACE_MS = 500;
  * The longest deadline that a node accepts, ms. A call with a longer time limit is split into several tries.
  */
 const MAX_DEADLINE_MS = 60_000;
-/** The newest format of a cluster file that this release reads. */
-const CLUSTER_FILE_VERSION = 2;
 const BACKOFF = { firstMs: 50, maxMs: 500 };
 /** How long a call may take with its retries unless the client is given another time, ms. */
 export const DEFAULT_CALL_TIMEOUT_MS = 10_000;
@@ -114,8 +112,6 @@ export class AdminClient {
    */
   async call<M extends AdminMethod>(method: M, ...[params]: AdminArguments<M>): Promise<AdminResult<M>> {
     const given: Record<string, unknown> = { ...params };
-    // Nodes of 0.10.0 leave settings out of an export unless the caller names the format.
-    if (method === 'export') given['version'] ??= CLUSTER_FILE_VERSION;
     const deadlineMs = typeof given['deadlineMs'] === 'number' ? given['deadlineMs'] : 0;
     const expiresAt = this.#clock.now() + Math.max(this.#timeoutMs, deadlineMs);
     this.#isClosed = false;

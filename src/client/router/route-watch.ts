@@ -86,8 +86,6 @@ export class RouteWatch {
   #state: State = { name: 'offline' };
   #loaded: Loaded | null = null;
   #accepted: Accepted | null = null;
-  /** Whether the last node that accepted the watch sent only the brokers of the watched resources. */
-  #hasOwnBrokers = false;
   #openedAtMs = 0;
   #failures = 0;
 
@@ -157,8 +155,8 @@ export class RouteWatch {
     const { connection, watchId } = accepted;
     connection.request('extendWatch', { watchId, resources }, REQUEST_TIMEOUT_MS).catch(() => {
       if (this.#accepted !== accepted) return;
-      // Nodes of 0.10.0 do not know the request, so a new watch loads all wanted resources. If the node has refused
-      // for another reason that lasts, that watch fails too, and its error is reported.
+      // A new watch loads all wanted resources. If the reason for the refusal lasts, that watch fails too, and its
+      // error is reported.
       this.#reach(null);
       this.#link.renew();
     });
@@ -185,12 +183,7 @@ export class RouteWatch {
     this.failoverMs = answer.failoverMs ?? DEFAULT_FAILOVER_MS;
     this.#link.accepted();
     this.#failures = 0;
-    // A node of 0.10.0 assumes that a watcher has every broker, so it cannot resume a watch that lacks some.
-    const needsSnapshot = position !== null && this.#hasOwnBrokers && answer.ownBrokers !== true;
-    this.#hasOwnBrokers = answer.ownBrokers === true;
-    if (needsSnapshot) this.#reach(null);
     if (this.#link.current !== connection) return;
-    if (needsSnapshot) return this.#link.renew();
     this.#accepted = { connection, watchId: answer.watchId, extendedAtMs: null };
     this.#loadMissing();
   }

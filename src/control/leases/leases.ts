@@ -18,7 +18,7 @@
  * the leadership (`heartbeats.ts`), a new leader counts every silence from zero (`liveness.ts`), and it waits for
  * the longest lease that the log records (`longest-lease.ts`).
  */
-import { hasFeature, type Reports } from '../../../placement/model/index.ts';
+import { type Reports } from '../../../placement/model/index.ts';
 import { keepsRecords } from '../../command/index.ts';
 import type { AssignmentRow, BrokerRow, Change } from '../../state/index.ts';
 import type { ControlOptions } from '../options.ts';
@@ -63,11 +63,7 @@ export class Leases {
   /** Whether every process of the broker that may have a lease confirms its epoch before it answers a read. */
   confirmsReads(row: BrokerRow, nowMs: number): boolean {
     const { node, timings } = this.#options;
-    return (
-      this.liveness.confirmsReads(row) &&
-      hasFeature(node.state, 'confirmedReads') &&
-      earlierLeaseEndMs(row, timings, node.state) <= nowMs
-    );
+    return this.liveness.confirmsReads(row) && earlierLeaseEndMs(row, timings, node.state) <= nowMs;
   }
 
   /**

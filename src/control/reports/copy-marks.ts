@@ -1,4 +1,4 @@
-import { canSpare, failureOf, hasFailed, hasFeature, isServing } from '../../../placement/model/index.ts';
+import { canSpare, failureOf, hasFailed, isServing } from '../../../placement/model/index.ts';
 import type { Command, CommandOf } from '../../command/index.ts';
 import type { HeartbeatParams } from '../../node/index.ts';
 import { unawaited } from '../../platform/unawaited.ts';
@@ -36,7 +36,7 @@ export class CopyMarks {
   /** Proposes the marks that a heartbeat sets or clears. The lease does not wait for that entry. */
   note(params: HeartbeatParams, copies: ReportedCopies, nowMs: number): void {
     const { broker, incarnation } = params;
-    if (this.#writing.has(broker) || !hasFeature(this.#state, 'failedCopies')) return;
+    if (this.#writing.has(broker)) return;
     const isComplete = params.moreCopyStates !== true && params.moreUnserved !== true;
     const marks = [...this.#toSet(broker, copies), ...(isComplete ? this.#toClear(broker, copies) : [])];
     if (marks.length === 0) marks.push(...this.#toReword(broker, copies, nowMs));

@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { hasReached, hasReachedFloor } from '../../../placement/model/features.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { Disk } from '../../platform/disk/disk.ts';
-import { CLUSTER_VERSIONS } from '../../version.ts';
+import { CLUSTER_VERSIONS, OLDEST_PEER_RELEASE } from '../../version.ts';
 
 const FILE_NAME = 'version-hold.json';
 
@@ -44,7 +44,7 @@ export function holdRefusal(hold: Omit<Hold, 'serial'>, clusterVersion: number):
   return new EvenkeelError(
     'upgrade_required',
     `the cluster is held at version ${hold.version}, and this release needs version ${CLUSTER_VERSIONS.min}. ` +
-      'To go on without a stop, run 0.10.0 on all nodes, end the hold with `evenkeel cluster version release`, and upgrade then. ' +
+      `To go on without a stop, run ${OLDEST_PEER_RELEASE} on all nodes, end the hold with \`evenkeel cluster version release\`, and upgrade then. ` +
       `Otherwise delete ${FILE_NAME} and remove --hold-cluster-version, on every node that is refused; there is no way back after that. ` +
       'To stay, start the earlier release again',
   );

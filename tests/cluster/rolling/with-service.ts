@@ -81,7 +81,7 @@ export function testRollingUpgrade(): void {
       await upgrade.restartNodes(MAIN, [1]);
       expect(await upgrade.cli('cluster version hold')).toContain(`cluster version ${FLOOR}, on hold`);
       expect(await upgrade.cli('cluster version raise')).toContain(
-        `n1 runs ${PREVIOUS}, which speaks version 1 to ${FLOOR}`,
+        `n1 runs ${PREVIOUS}, which speaks version ${FLOOR - 1} to ${FLOOR}`,
       );
       await expectNoMoveUndone(upgrade);
       await upgrade.restartNodes(MAIN, [0, 2]);

@@ -12,7 +12,7 @@ import { addPolicy } from './policy.ts';
 import { addReplication } from './replication.ts';
 import { readStanding } from './standing.ts';
 import { addPause } from './stop.ts';
-import { isForPeople, omitsZeros, omitZerosOption, readCounts, type ZerosOptions } from './zeros.ts';
+import { isForPeople, omitsZeros, omitZerosOption, type ZerosOptions } from './zeros.ts';
 
 interface LevelsOptions extends ZerosOptions {
   readonly by?: 'count' | 'load';
@@ -53,9 +53,10 @@ export function definePlacement(noun: CliCommand, environment: CliEnvironment): 
 }
 
 async function readLevels({ client, format }: Session, options: LevelsOptions): Promise<View> {
-  const data = await readCounts(omitsZeros(format, options), (params) =>
-    client.call('placement.levels', { ...(options.by === 'load' && { by: 'load' }), ...params }),
-  );
+  const data = await client.call('placement.levels', {
+    ...(options.by === 'load' && { by: 'load' }),
+    omitZeros: omitsZeros(format, options),
+  });
   const { load } = data;
   if (load !== undefined) return { data, text: (wide) => loadText(load, wide) };
   if (isSmall(data) || !isForPeople(format)) return { data, text: () => levelsText(data) };

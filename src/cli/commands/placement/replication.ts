@@ -5,7 +5,7 @@ import type { CliEnvironment } from '../../framework/environment.ts';
 import { excerpt, MOST_COLUMNS, MOST_ROWS } from '../../framework/output/excerpt.ts';
 import { resourceText, table, type Column } from '../../framework/output/output.ts';
 import { balanceLine, highestText } from './levels-text.ts';
-import { isForPeople, omitsZeros, omitZerosOption, readCounts, type ZerosOptions } from './zeros.ts';
+import { isForPeople, omitsZeros, omitZerosOption, type ZerosOptions } from './zeros.ts';
 
 type Replication = AdminResult<'placement.replication'>['items'][number];
 
@@ -33,9 +33,7 @@ export function addReplication(noun: CliCommand, environment: CliEnvironment): v
       .example('placement replication'),
     environment,
     async ({ client, format }, options: ZerosOptions) => {
-      const first = await readCounts(omitsZeros(format, options), (params) =>
-        client.call('placement.replication', params),
-      );
+      const first = await client.call('placement.replication', { omitZeros: omitsZeros(format, options) });
       // The table of a small cluster also names the brokers that lead none of a resource.
       const needsZeros = isForPeople(format) && first.items.length <= MOST_ROWS;
       const data = needsZeros ? await client.call('placement.replication') : first;

@@ -1,5 +1,4 @@
 import { resourceKey } from '../../../../placement/model/fields/names.ts';
-import { completeResource } from '../../../../placement/model/resource/copies.ts';
 import type { ListedResource } from '../../../cluster-file/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { sourceOf } from '../../../platform/encoding/text-file.ts';
@@ -43,12 +42,7 @@ export function defineApply(command: CliCommand, environment: CliEnvironment): v
   clusterCommand(command, environment, async (session, { file, prune, selector }: ApplyOptions) => {
     const all = prune && selector === undefined;
     const listed = await readFiles(environment, file);
-    // A node of the previous release would reset what the file leaves out, so the command fills that in itself.
-    const { items, revision } = await session.client.call('resource.list');
-    const existing = new Map(items.map((row) => [resourceKey(row), row]));
-    const resources = listed.map(({ resource }) =>
-      completeResource(resource, existing.get(resourceKey(resource))),
-    );
+    const resources = listed.map(({ resource }) => resource);
     const bytes = Buffer.byteLength(JSON.stringify(resources));
     if (bytes > MAX_LIST_BYTES) {
       throw new EvenkeelError(
@@ -60,7 +54,7 @@ export function defineApply(command: CliCommand, environment: CliEnvironment): v
       session,
       (how) =>
         session.client
-          .call('resources.apply', { resources, prune, selector, all, ...how, unchangedSince: revision })
+          .call('resources.apply', { resources, prune, selector, all, ...how })
           .catch((error: unknown) => {
             throw withLine(error, listed);
           }),

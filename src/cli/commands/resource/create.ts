@@ -60,8 +60,6 @@ export function addCreate(noun: CliCommand, environment: CliEnvironment): void {
       shards,
       labels,
       durable,
-      // A node of the previous release would make one copy, so the defaults are sent.
-      ...newCopies({ ...settings, durable }),
       ...(protect && { protected: true }),
     };
     const callDryRun = (how: { dryRun: true }) => client.call('resource.create', { ...resource, ...how });
@@ -74,13 +72,14 @@ export function addCreate(noun: CliCommand, environment: CliEnvironment): void {
     );
     const live = items.filter(({ lifecycle }) => lifecycle === 'live').length;
     const closed = items.filter((row) => row.lifecycle === 'live' && whyNoNewCopies(row) !== null);
+    const { replicationFactor } = newCopies(resource);
     const answer = await client.call('resource.create', resource);
     session.done(`created ${resourceText(key)}: ${counted(shards, 'shard')}`, answer, [key]);
     if (answer.warning !== undefined) {
       environment.note(`warning: ${answer.warning}\n`);
     } else if (workers) {
       if (live === 0) environment.note('its shards are placed once a worker names it\n');
-    } else if (closed.length > 0 && live - closed.length < resource.replicationFactor) {
+    } else if (closed.length > 0 && live - closed.length < replicationFactor) {
       const named = closed.map((row) => `${row.id} (${whyNoNewCopies(row)})`).join(', ');
       environment.note(`warning: its shards lack copies while nothing new is put on ${named}\n`);
     }

@@ -7,7 +7,7 @@ import {
 } from '../../../../placement/model/index.ts';
 import { changedPolicy, commandProblem, requirementOf, versionRefusal } from '../../../command/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
-import { addZerosLater, dropZeros } from '../../../node/index.ts';
+import { addZerosLater } from '../../../node/index.ts';
 import {
   countBelowMinInSync,
   countCauses,
@@ -302,8 +302,7 @@ const plan = defineRead({
     await inSlices(plan.moves, context.clock, (move) => count.add(move));
     return {
       ...plan,
-      // A Raft leader of 0.10.0 sends zeros, and a newer one does not.
-      levels: await (omitZeros ? dropZeros : addZerosLater)(plan.levels, context.clock),
+      levels: omitZeros ? plan.levels : await addZerosLater(plan.levels, context.clock),
       objectiveParts: objectivePartsOf(plan.layout),
       later: await dueLater(context),
       totals: count.totals(),

@@ -118,19 +118,13 @@ describe('the first use of a resource', () => {
 });
 
 describe('a broker that has no shard of the router at its start', () => {
-  it.each([
-    ['this release', false],
-    ['0.10.0', true],
-  ])('is learnt with its first shard, after the watch resumes on a node of %s', async (_release, isOld) => {
-    let hasBroken = false;
+  it('is learnt with its first shard, after the watch resumes', async () => {
     let open: Connection | undefined;
     const { world, b1, router, requests } = await streams(
       { resources: ['e'] },
       (request, connection) => {
         open = connection;
-        return isOld && hasBroken
-          ? { ...request, filter: { ...request.filter, ownBrokers: false } }
-          : request;
+        return request;
       },
       async (started) => {
         await started.call('resource.create', { name: 'e', shards: 1, durable: false });
@@ -139,15 +133,10 @@ describe('a broker that has no shard of the router at its start', () => {
       },
     );
     expect(router.route('e', 'a')?.leader).toBe('b1');
-    hasBroken = true;
     open?.terminate();
     await world.advance(5_000);
     b1.stop();
     await world.until('the new leader', () => router.route('e', 'a')?.leader === 'b2');
-    expect(requests.map((request) => 'fromRevision' in request)).toEqual([
-      false,
-      true,
-      ...(isOld ? [false] : []),
-    ]);
+    expect(requests.map((request) => 'fromRevision' in request)).toEqual([false, true]);
   });
 });

@@ -1,6 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { AdminClient } from '../../../../../src/client/index.ts';
-import { EvenkeelError } from '../../../../../src/errors.ts';
 import { CliWorld } from '../../../../support/worlds/cli-world.ts';
 
 let world: CliWorld;
@@ -28,13 +27,6 @@ it.each([
   type Counts = { leaders: Record<string, object> };
   const answer = (await call.mock.results[0]!.value) as Counts & { levels?: Counts };
   expect((answer.levels ?? answer).leaders['cache:kv']).toEqual(expected['cache:kv']);
-});
-
-it('placement levels --by load asks again if the node does not know omitZeros', async () => {
-  const refusal = new EvenkeelError('invalid_argument', 'placement.levels: unknown parameter "omitZeros"');
-  const call = vi.spyOn(AdminClient.prototype, 'call').mockRejectedValueOnce(refusal);
-  expect((await world.cli('placement levels --by load')).code).toBe(0);
-  expect(call.mock.calls[1]).toEqual(['placement.levels', { by: 'load' }]);
 });
 
 it.each([
