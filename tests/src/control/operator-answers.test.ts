@@ -28,7 +28,7 @@ describe('the concerns of a leader', () => {
     await l.pass();
     expect(await concerns()).toStrictEqual({
       ...{ nowMs: l.nowMs, unheard: [], downAfterMs: 6_500 },
-      ...{ blocked: { reasons: {}, example: null }, stuck: { count: 0, longest: null } },
+      blocked: { reasons: {}, example: null },
     });
   });
 

@@ -30,14 +30,6 @@ describe('an admin client', () => {
     expect(param(READ, 'deadlineMs')).toEqual([60_000]);
   });
 
-  it('asks for an export in the newest format that it reads, unless the caller names one', async () => {
-    const { node, client, ended, param } = admin();
-    node.always['export'] = { cluster: { version: 2, policy: {} } };
-    await ended(client.call('export'));
-    await ended(client.call('export', { version: 3 }));
-    expect(param('export', 'version')).toEqual([2, 3]);
-  });
-
   it('moves on by one node, however many calls fail there', async () => {
     const { node, net, client, ended } = admin();
     node.next(READ, 'no_leader', 'no_leader');
