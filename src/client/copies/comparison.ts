@@ -2,6 +2,7 @@ import { hasFailed } from '../../../placement/model/shard/copy-facts.ts';
 import { isServing } from '../../../placement/model/broker/broker.ts';
 import { isAhead, type LogPosition } from '../../../placement/model/shard/newest.ts';
 import type { ShardReportMessage, WatchedAssignment } from '../../protocol/index.ts';
+import { givingWay } from '../replica/in-sync-set.ts';
 import type { Leadership } from '../replica/leadership.ts';
 import { Opening } from '../replica/opening.ts';
 import type { BrokerView } from '../session/broker-view.ts';
@@ -71,7 +72,7 @@ export class BehindLeader implements Leadership {
   }
 
   change(): ShardReportMessage {
-    return { ...this.offsets(), inSync: this.row.inSync.filter((id) => id !== this.row.leader) };
+    return { ...this.offsets(), ...givingWay(this.row) };
   }
 
   answered(): void {}

@@ -11,7 +11,7 @@ import { Followers } from './copy/followers.ts';
 import { Pacer } from './copy/pacer.ts';
 import type { SendToCopy } from './copy/protocol.ts';
 import type { GoneFollowers } from '../replica/gone-followers.ts';
-import { InSyncSet } from '../replica/in-sync-set.ts';
+import { givingWay, InSyncSet } from '../replica/in-sync-set.ts';
 import type { Leadership } from '../replica/leadership.ts';
 import { Opening } from '../replica/opening.ts';
 import { ReadRounds, type RoundHost } from './read-rounds.ts';
@@ -384,12 +384,11 @@ export class LedShard implements Leadership {
     this.#onChange();
   }
 
-  /** Returns the copies in sync that lack some of this log's records. */
   awaitedCopies(): string[] {
     return this.#set.awaitedCopies();
   }
 
-  /** Takes a copy that is gone out of the in-sync set, if enough others keep up. */
+  /** Takes a copy that is gone out of the in-sync set, unless its silence may be a slow disk. */
   goOnWithout(copy: string): void {
     if (this.#followers.get(copy)?.isQuiet !== true && this.#set.goOnWithout(copy)) this.#onChange();
   }
@@ -435,7 +434,7 @@ export class LedShard implements Leadership {
    * `null`.
    */
   change(): ShardReportMessage | null {
-    if (this.#isBehind) return { ...this.offsets(), inSync: this.#set.followers };
+    if (this.#isBehind) return { ...this.offsets(), ...givingWay(this.row) };
     if (this.#closed || this.row.state === 'assigning' || this.#set.state.underWay !== null) return null;
     for (const copy of this.#withoutRoom)
       if (this.#canSpare(copy)) this.#set.take({ type: 'refuses', copy, nowMs: this.#clock.now() });

@@ -10,9 +10,9 @@ const SILENT_MS = 1_000;
 /** A leadership whose appends may wait for followers. */
 export interface Waiter {
   readonly isIdle: boolean;
-  /** Returns the copies that lack records of the appends that wait. */
+  /** Returns the copies that lack records of the appends that wait, and that the shard could do without. */
   awaitedCopies(): readonly string[];
-  /** Takes the copy out of the in-sync set, if enough others keep up. */
+  /** Takes such a copy out of the in-sync set. */
   goOnWithout(copy: string): void;
 }
 

@@ -40,6 +40,14 @@ export interface SetReport {
   readonly lapsed: readonly string[];
 }
 
+/**
+ * Returns the report by which a leader gives way to a copy in sync that is ahead of it. Usually it lacks only records that
+ * nobody has acknowledged, so it stays lapsed, and can be the witness of its successor.
+ */
+export function givingWay({ leader, inSync, lapsed = [] }: WatchedAssignment): SetReport {
+  return { inSync: inSync.filter((id) => id !== leader), lapsed: [...lapsed, leader] };
+}
+
 /** What only a layer knows about its copies. */
 export interface CopyJudge {
   /** Whether a copy that is out of sync may join. It must lack no acknowledged record. */
@@ -128,18 +136,23 @@ export class InSyncSet {
     return this.required.includes(copy) || hasLapsed(this.row, copy) || !this.#isRowNewest;
   }
 
-  /** Returns the copies in sync that lack some of the leader's records. */
+  /**
+   * Returns the copies in sync that lack some of the leader's records, while enough others keep up. If no follower keeps up,
+   * the fault is likely one that all share, and the time does not count against the last to return.
+   */
   awaitedCopies(): string[] {
     const { copies, end } = this.#state;
-    return this.followers.filter((id) => (copies.get(id)?.end ?? 0) < end);
+    const nowMs = this.#options.clock.now();
+    return this.followers.filter(
+      (id) =>
+        (copies.get(id)?.end ?? 0) < end && mayLeaveAtOnce(this.#state, id, this.row.minInSync ?? 1, nowMs),
+    );
   }
 
-  /** Lets a copy that is gone leave at once, if enough others keep up. Returns whether there is now something to report. */
+  /** Lets one of `awaitedCopies` leave at once. Returns whether there is now something to report. */
   goOnWithout(copy: string): boolean {
-    const nowMs = this.#options.clock.now();
-    const isLeaving = this.lagMs(copy) === Infinity;
-    if (isLeaving || !mayLeaveAtOnce(this.#state, copy, this.row.minInSync ?? 1, nowMs)) return false;
-    this.take({ type: 'refuses', copy, nowMs });
+    if (this.lagMs(copy) === Infinity) return false;
+    this.take({ type: 'refuses', copy, nowMs: this.#options.clock.now() });
     return true;
   }
 
