@@ -25,6 +25,7 @@ import {
   SERVICE_TROUBLES,
   SICK_BROKER,
   BROKER_CUTS,
+  THREE_COPIES,
   STORE_TROUBLES,
   UNEQUAL_NODES,
   WRONG_CLOCKS,
@@ -51,6 +52,7 @@ import { Service } from './workload/service.ts';
 import { PROBE, Witness } from './workload/witness.ts';
 import type { SimRandom } from './world/random.ts';
 import { SimWorld } from './world/world.ts';
+import { playThreeCopies } from './copies/run.ts';
 import { playCut } from './streams/cuts.ts';
 import { playSickBroker } from './streams/sick.ts';
 import { compareContainment } from './containment/compare.ts';
@@ -67,6 +69,7 @@ const STREAM_RUNS = [
   [DISKS_FILL, playFilling],
   [SICK_BROKER, playSickBroker],
   [BROKER_CUTS, playCut],
+  [THREE_COPIES, playThreeCopies],
   [LATE_DAMAGE, playLateDamage],
   [LATE_ORDERS, playLateOrders],
   [CRASH_LOOP, playCrashLoop],

@@ -23,6 +23,8 @@ export const DISKS_FILL = 'brokerDisksFill';
 export const SICK_BROKER = 'sickBroker';
 /** Brokers that cannot reach each other, while the nodes hear them all (`sim/streams/cuts.ts`). */
 export const BROKER_CUTS = 'brokerCuts';
+/** The faults that three copies survive by themselves, on the kit and under `manageCopies` (`sim/copies/`). */
+export const THREE_COPIES = 'threeCopies';
 /** A broker that is left alone in sync before its check has found damage (`sim/streams/late-damage.ts`). */
 export const LATE_DAMAGE = 'lateDamage';
 /** One trouble of a service, with containment and without (`sim/containment/`). */
@@ -49,6 +51,7 @@ const OWN_RUNS = [
   DISKS_FILL,
   SICK_BROKER,
   BROKER_CUTS,
+  THREE_COPIES,
   LATE_DAMAGE,
   CONTAINMENT_COMPARED,
   WORKER_DEATHS,

@@ -35,6 +35,13 @@ export class Machines {
     return { clock, random, net: this.network.netOf(process), disk: disk.diskOf(process) };
   }
 
+  /** Returns the host's latest process. */
+  processOf(host: string): SimProcess {
+    const process = this.#processes.get(host);
+    if (process === undefined) throw new Error(`${host} has had no process`);
+    return process;
+  }
+
   /** Ends the host's process as an uncaught error does. */
   exit(host: string): void {
     this.#processes.get(host)?.beginExit('a bug');
