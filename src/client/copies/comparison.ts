@@ -60,6 +60,8 @@ export async function compare(
 export class BehindLeader implements Leadership {
   readonly isBehind = true;
   readonly awaitsComparison = false;
+  readonly hasResigned = false;
+  readonly isResigning = false;
   readonly needsOffsetReports = false;
   readonly row: WatchedAssignment;
 

@@ -91,7 +91,7 @@ export class CopyBroker<C extends Copy> {
       },
       this.#layer(options.reportDeath, answerMs),
     );
-    const { client, awake, uncompared, reporter } = this.member;
+    const { client, awake, uncompared, reporter, standing } = this.member;
     this.#client = client;
     this.#leaseEnd = new ResettableTimer(clock);
     this.#addresses = new SendQueue(client, clock, (shards) => this.#sendAddresses(shards));
@@ -104,6 +104,7 @@ export class CopyBroker<C extends Copy> {
       directory,
       open,
       uncompared,
+      standing,
       questions: new DiscardQuestions(client, clock),
       onLeadership: (shard, leadership) => this.#noteLeadership(shard, leadership),
       onChange: (shard) => reporter.changed(shard),

@@ -30,18 +30,20 @@ export class CopyProber implements Prober {
     this.#copies = copies;
   }
 
-  async probe({ id }: WatchedBroker, isFailing: boolean): Promise<Probed | null> {
+  async probe({ id, unreachable }: WatchedBroker, isFailing: boolean): Promise<Probed | null> {
     const client = this.#client();
     const leads = (row: WatchedAssignment | undefined): boolean =>
       row?.leader === id && row.state === 'active' && !hasFailed(row, id);
+    const { turn = 0, shard } = this.#last.get(id) ?? {};
+    // A leader that has resigned may be opened again. That must not end its mark, or it would get the shard back.
+    const proven = isFailing && unreachable === true ? shard : undefined;
     const shared = [...this.#copies.values()].flatMap(({ engine, entry }) => {
       const row = rowOf(client, entry);
-      const peer = row && !hasFailed(row, id) ? peerOf(row, client.view, id) : undefined;
+      const peer = row && (row.shard === proven || !hasFailed(row, id)) && peerOf(row, client.view, id);
       return engine && peer ? { engine, entry, row, peer } : [];
     });
     const led = shared.filter(({ row }) => leads(row));
     const choices = led.length > 0 ? led : shared;
-    const { turn = 0, shard } = this.#last.get(id) ?? {};
     const failing = isFailing ? shared.find(({ entry }) => entry.shard === shard) : undefined;
     const chosen = failing ?? choices[turn % choices.length];
     if (chosen === undefined) return null;

@@ -26,8 +26,8 @@ interface Options {
   readonly end: number;
   /** This broker's leadership in the previous epoch, if its engine has led ever since. */
   readonly before: LedCopy | null;
-  /** Returns what the broker knows of the others. Without it, the leader never resigns. */
-  readonly standing?: (() => Standing) | undefined;
+  /** Returns what the broker knows of the others. */
+  readonly standing: () => Standing;
   /** Reads the clock, and returns whether the broker still has its lease. */
   readonly hasLease: () => boolean;
   /** Called when work has ended, so that the engine should be asked for its progress. */

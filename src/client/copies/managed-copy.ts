@@ -7,6 +7,7 @@ import type { DiscardMessage, WatchedAssignment } from '../../protocol/index.ts'
 import type { DiscardQuestions } from '../replica/discard-questions.ts';
 import type { Leadership } from '../replica/leadership.ts';
 import type { BrokerLog } from '../replica/log.ts';
+import type { Standing } from '../replica/resignation.ts';
 import type { UncomparedCopies } from '../replica/uncompared.ts';
 import type { BrokerClient } from '../session/broker-client.ts';
 import type { CopyStatus } from '../session/copy-states.ts';
@@ -38,6 +39,7 @@ export interface CopyHost<C extends Copy> {
   readonly directory: CopyDirectory;
   readonly uncompared: UncomparedCopies;
   readonly questions: DiscardQuestions;
+  readonly standing: () => Standing;
   readonly open: (copy: NewCopy) => C | Promise<C>;
   /** Called when a copy has begun or ceased to lead, or its leadership has a new row. */
   readonly onLeadership: (shard: string, leadership: Leadership | null) => void;
@@ -300,7 +302,7 @@ export class ManagedCopy<C extends Copy> {
   }
 
   async #takeOver(engine: Engine<C>, role: Role & { kind: 'lead' }): Promise<number> {
-    const { self, clock, client, directory, uncompared, onChange } = this.#host;
+    const { self, clock, client, directory, uncompared, standing, onChange } = this.#host;
     const { shard } = this.entry;
     const isCurrent = (): boolean =>
       this.#role().kind === 'lead' && rowOf(client, this.entry)?.epoch === role.row.epoch;
@@ -335,6 +337,7 @@ export class ManagedCopy<C extends Copy> {
         row: rowOf(client, this.entry)!,
         view: client.view,
         before: this.#ledBefore,
+        standing,
         hasLease: () => client.hasLease(),
         onWork: () => this.#stepSoon(),
         onChange: () => onChange(shard),

@@ -7,6 +7,10 @@ export interface Leadership {
   readonly isBehind: boolean;
   /** Whether the shard may not be confirmed yet. */
   readonly awaitsComparison: boolean;
+  /** Whether the leader has asked to leave the in-sync set. It serves nothing then. */
+  readonly hasResigned: boolean;
+  /** Whether the cluster has yet to learn that the leader resigns. */
+  readonly isResigning: boolean;
   /** Whether heartbeats must report the offsets, because a move is under way or a copy is out of sync. */
   readonly needsOffsetReports: boolean;
   /** Returns a report with the offsets of the leader and its followers, and no change. */

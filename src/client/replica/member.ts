@@ -7,7 +7,6 @@ import { firstOf } from '../../platform/text/lists.ts';
 import { sleep } from '../../platform/waits.ts';
 import type { BrokerAnswers } from '../../protocol/index.ts';
 import type { Connecting } from '../connecting/connection-options.ts';
-import type { Standing } from './resignation.ts';
 import type { BrokerClientOptions } from '../session/broker-client-options.ts';
 import { BrokerClient } from '../session/broker-client.ts';
 import type { ViewUpdate } from '../session/broker-view.ts';
@@ -20,6 +19,7 @@ import { LinkChecks, type Prober } from './link-checks.ts';
 import type { BrokerLog } from './log.ts';
 import { membershipHandlers } from './membership.ts';
 import { Reporter } from './reporter.ts';
+import type { Standing } from './resignation.ts';
 import { adaptStoreCount, storeIdCheck, type CountedStore, type Restoring } from './store-count.ts';
 import { UncomparedCopies } from './uncompared.ts';
 
@@ -77,14 +77,11 @@ export interface Layer {
   readonly onBeat: (answer: BrokerAnswers['heartbeat']) => void;
 }
 
-/** A leadership that may give its shard up. */
-type Led = Leadership & { readonly isResigning?: boolean; readonly hasResigned?: boolean };
-
 /**
  * A broker with copies, as a member of the cluster. It registers, confirms and reports its leaderships, checks its links to
  * other brokers, and closes or leaves. The kit and `manageCopies` both stand on it, so each of these rules holds for both.
  */
-export class Member<L extends Led> {
+export class Member<L extends Leadership> {
   readonly client: BrokerClient;
   /** The leaderships, by the id of their shard. The layer adds and removes them. */
   readonly led = new Map<string, L>();
@@ -205,7 +202,7 @@ export class Member<L extends Led> {
   /** Warns of the shards that nobody can serve once this broker has stopped, if others cannot reach it. */
   #warnOfStranded(): void {
     const alone = [...this.led.values()].filter(
-      ({ row, hasResigned }) => !hasResigned && row.inSync.length === 1,
+      ({ row, hasResigned }) => !hasResigned && row.inSync.length === 1 && row.eligible === undefined,
     );
     if (this.#cutOff.size === 0 || alone.length === 0) return;
     const shards = firstOf(alone.map(({ row }) => row.name ?? row.shard));

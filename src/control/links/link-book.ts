@@ -199,6 +199,7 @@ export class LinkBook {
       const { id, unreachable = false } = row;
       const reporter = this.#reporters.get(id)!;
       if (reached.has(id)) reporter.reach = 'reached';
+      else if (hasHeardAll && isBeyondChecks(row, needed)) reporter.reach = 'unchecked';
       if (reporter.reach === 'reached' && !doubted.has(id) && !unreachable) continue;
       const checkers = listCheckers(heard, place, this.#partners);
       for (const checker of checkers) checks.set(checker, [...(checks.get(checker) ?? []), id]);
@@ -242,6 +243,14 @@ export class LinkBook {
       ? row
       : undefined;
   }
+}
+
+/**
+ * Whether nobody is left who could end a broker's mark. One without an address for copying is checked at its copies, and so
+ * only by the brokers that share a shard with it.
+ */
+function isBeyondChecks({ id, addresses, unreachable }: BrokerRow, failing: readonly BrokenLink[]): boolean {
+  return unreachable === true && addresses['copy'] === undefined && !failing.some(({ to }) => to === id);
 }
 
 /**

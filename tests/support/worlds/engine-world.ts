@@ -1,169 +1,10 @@
-// A stand-in for an engine that replicates by itself. It is legal but unkind: it loads slowly, copies by snapshot, hangs, dies,
-// loses its files, and goes on while its agent is frozen.
+// A world for `manageCopies`, whose hosts run the simulator's stand-in for an engine that replicates by itself.
+import { HostFiles, Server, type EngineSite } from '../../../sim/copies/engine.ts';
 import type { SimProcess } from '../../../sim/index.ts';
-import type { Files } from '../../../src/client/copies/files.ts';
 import { manageCopiesOn } from '../../../src/client/copies/manage-copies.ts';
-import type { Copy, Following, ManagedCopies, NewCopy, Peer } from '../../../src/client/index.ts';
-import { EvenkeelError } from '../../../src/errors.ts';
+import type { CopiesOptions, ManagedCopies, NewCopy } from '../../../src/client/index.ts';
 import { sleep } from '../../../src/platform/waits.ts';
 import { ServiceWorld } from './service-world.ts';
-
-const TICK_MS = 20;
-
-type Write = { epoch: number; value: number };
-
-/** The files of one host, by path. A directory is an empty entry, and a server keeps its log in `<directory>/log`. */
-export class HostFiles extends Map<string, Uint8Array | Write[] | null> {
-  holder: SimProcess | null = null;
-
-  below(path: string) {
-    return [...this.keys()].filter((each) => each === path || each.startsWith(`${path}/`));
-  }
-
-  of(process: SimProcess): Files {
-    const slowly =
-      <A extends unknown[], T>(call: (...args: A) => T) =>
-      (...args: A) =>
-        sleep(process.clock, 1).then(() => call(...args));
-    return {
-      makeDirectory: slowly((path) => void this.set(path, null)),
-      list: slowly((path) => [
-        ...new Set(this.below(path).flatMap((each) => each.slice(path.length + 1).split('/')[0] || [])),
-      ]),
-      readFile: slowly((path) => (this.get(path) as Uint8Array | undefined) ?? null),
-      replaceFile: slowly((path, data) => void this.set(path, data)),
-      freeBytes: slowly(() => null),
-      remove: slowly((path) => this.below(path).forEach((each) => this.delete(each))),
-      move: slowly((from, to) => {
-        for (const each of this.below(from)) {
-          this.set(to + each.slice(from.length), this.get(each)!);
-          this.delete(each);
-        }
-      }),
-      lock: slowly(() => {
-        if (this.holder?.alive) throw new EvenkeelError('directory_in_use', 'locked');
-        this.holder = process;
-        return async () => void (this.holder = null);
-      }),
-    };
-  }
-}
-
-export class Server implements Copy {
-  readonly address: string;
-  readonly host: string;
-  readonly shard: string;
-  readonly process: SimProcess;
-  isLeading = false;
-  isHung = false;
-  readonly #world: EngineWorld;
-  readonly #copy: NewCopy;
-  /** Offsets do not survive a restart. */
-  readonly #base: number;
-  #source: string | null = null;
-  /** The server that this one has a link to, and whose history it has. */
-  #linked: Server | null = null;
-  #snapshot: { from: Server; doneMs: number } | null = null;
-  #links = new Map<Server, number>();
-
-  constructor(world: EngineWorld, host: string, copy: NewCopy) {
-    this.#world = world;
-    this.#copy = copy;
-    this.host = host;
-    this.shard = copy.shard;
-    this.address = `${host}:${copy.slot}`;
-    this.process = world.process(`server on ${host}`);
-    this.#base = this.process.random.below(3) * 1_000;
-    this.#tick();
-  }
-
-  get log(): Write[] {
-    return (this.#world.filesOf(this.host).get(`${this.#copy.directory}/log`) as Write[] | undefined) ?? [];
-  }
-
-  set log(log: Write[]) {
-    this.#world.filesOf(this.host).set(`${this.#copy.directory}/log`, log);
-  }
-
-  async write(value: number, epoch: number) {
-    await this.#answer();
-    if (!this.isLeading) throw new Error('the server is read-only');
-    this.log = [...this.log, { epoch, value }];
-  }
-
-  async position(peer?: Peer) {
-    const server = peer === undefined ? this : this.#find(peer.address);
-    if (server === undefined) throw new Error('connection refused');
-    await server.#answer();
-    return { epoch: server.log.at(-1)?.epoch ?? 0, end: server.log.length };
-  }
-
-  standBy() {
-    return this.#become(false, null);
-  }
-
-  lead() {
-    return this.#become(true, null);
-  }
-
-  async follow({ address }: Peer, { signal, onProgress }: Following) {
-    await this.#become(false, address);
-    while (this.#linked === null && !signal.aborted) {
-      onProgress(this.#snapshot?.doneMs ?? 0);
-      await this.#answer(TICK_MS);
-    }
-  }
-
-  async progress() {
-    await this.#answer();
-    const links = [...this.#links].filter(
-      ([follower]) => follower.process.alive && follower.#linked === this,
-    );
-    const followers = Object.fromEntries(
-      links.map(([follower, end]) => [follower.#copy.name, this.#base + end]),
-    );
-    return { end: this.#base + this.log.length, followers };
-  }
-
-  async close() {
-    this.process.kill();
-  }
-
-  async #become(isLeading: boolean, source: string | null) {
-    await this.#answer();
-    [this.isLeading, this.#source, this.#linked, this.#snapshot] = [isLeading, source, null, null];
-  }
-
-  /** The answer reaches the agent, so it waits while that is frozen. */
-  async #answer(ms = 2) {
-    await sleep(this.#world.agents.get(this.host)!.process.clock, ms);
-    if (this.isHung) await new Promise(() => {});
-    if (!this.process.alive) throw new Error('the server has died');
-  }
-
-  #find(address: string | null) {
-    const server = this.#world.servers.get(address ?? '');
-    return server?.process.alive && server.shard === this.shard ? server : undefined;
-  }
-
-  #tick() {
-    this.process.clock.setTimeout(() => this.#tick(), this.#source === null ? 100 : TICK_MS);
-    const source = this.#find(this.#source);
-    if (this.isHung || source?.isHung) return;
-    if (!source?.isLeading) return void (this.#linked = this.#snapshot = null);
-    const { log } = this;
-    const continues =
-      source.log[log.length - 1] === log.at(-1) && (log.length > 0 || source.log.length === 0);
-    if (this.#linked !== source && !continues) {
-      if (this.#snapshot?.from !== source) this.#snapshot = { from: source, doneMs: 0 };
-      if ((this.#snapshot.doneMs += TICK_MS) < this.#world.snapshotMs) return;
-    }
-    // The leader hears of a write one tick after it has arrived.
-    if (this.#linked === source) source.#links.set(this, log.length);
-    else source.#links.delete(this);
-    [this.log, this.#linked, this.#snapshot] = [source.log, source, null];
-  }
-}
 
 interface Agent {
   process: SimProcess;
@@ -171,7 +12,7 @@ interface Agent {
 }
 
 /** Three nodes, and hosts that run `manageCopies` on stand-in servers. */
-export class EngineWorld extends ServiceWorld {
+export class EngineWorld extends ServiceWorld implements EngineSite {
   readonly agents = new Map<string, Agent>();
   /** The latest server at each address. */
   readonly servers = new Map<string, Server>();
@@ -179,6 +20,12 @@ export class EngineWorld extends ServiceWorld {
   readonly warnings: string[] = [];
   /** For each shard, when a write was last acknowledged, and the longest time without one. */
   readonly pauses = new Map<string, { atMs: number; longestMs: number }>();
+  /** The addresses of servers that refuse other hosts. */
+  readonly closedPorts = new Set<string>();
+  /** With `false`, a follower that has lost its link needs another `follow`, as when its leader has dropped the log that it needs. */
+  reconnects = true;
+  /** Further options for the hosts that start from now on. */
+  options: Partial<Omit<CopiesOptions<Server>, 'open'>> = {};
   loadMs = 50;
   snapshotMs = 200;
   /** Returns the error with which a server fails to start. */
@@ -188,8 +35,9 @@ export class EngineWorld extends ServiceWorld {
   readonly #files = new Map<string, HostFiles>();
   #values = 0;
 
-  static async open(hosts: string[], stream: object = {}, seed = 1) {
+  static async open(hosts: string[], stream: object = {}, seed = 1, options: EngineWorld['options'] = {}) {
     const world = new EngineWorld(seed);
+    world.options = options;
     await world.connect();
     await world.call('placement.policy.set', { settleMs: 500, restoreAfterMs: 60_000 });
     for (const host of hosts) await world.startHost(host);
@@ -215,6 +63,10 @@ export class EngineWorld extends ServiceWorld {
   filesOf(host: string) {
     if (!this.#files.has(host)) this.#files.set(host, new HostFiles());
     return this.#files.get(host)!;
+  }
+
+  agentOf(host: string) {
+    return this.agents.get(host)!.process;
   }
 
   serverOf(host: string, shard = this.row.shard) {
@@ -268,6 +120,7 @@ export class EngineWorld extends ServiceWorld {
       directory: 'data',
       open,
       log,
+      ...this.options,
     };
     agent.copies = await this.outcome(
       manageCopiesOn(this.filesOf(id).of(process), { ...options, timeoutMs: 50_000 }),
