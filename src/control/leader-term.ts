@@ -1,4 +1,4 @@
-import type { Reports } from '../../placement/model/index.ts';
+import { policyInForce, type Reports } from '../../placement/model/index.ts';
 import type { Batchable, Command, CommandOf, Proposed, RequestRef } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { Change, ChangeSet } from '../state/index.ts';
@@ -19,6 +19,7 @@ import { Outages } from './outages/outages.ts';
 import { DelayedStops } from './registration/delayed-stops.ts';
 import { BrokersInTransition } from './registration/in-transition.ts';
 import { TermReports } from './reports/term-reports.ts';
+import { UpkeepProposals } from './upkeep/proposals.ts';
 
 /** The pause before `proposalsResolved` tries again, ms. */
 const RESOLVE_RETRY_MS = 1_000;
@@ -57,6 +58,7 @@ export class LeaderTerm {
   /** The members whose state is out of date, because their logs stand still. Their brokers should use other nodes. */
   membersLeftBehind: readonly string[] = [];
   readonly #batcher: Batcher;
+  readonly #storingDefault: UpkeepProposals;
   readonly #options: ControlOptions;
   #sessions = 0;
   #closed = false;
@@ -67,6 +69,11 @@ export class LeaderTerm {
     this.#options = options;
     this.term = term;
     this.#batcher = new Batcher({ clock, propose: (command) => this.propose(command) });
+    this.#storingDefault = new UpkeepProposals(
+      this,
+      options.log,
+      'could not store the default of dampAfterDowns',
+    );
     this.leases = new Leases(this, options);
     this.registrations = new BrokersInTransition(node.state, () => this.nowMs());
     this.delayedStops = new DelayedStops(this, node.state, options.log);
@@ -253,6 +260,8 @@ export class LeaderTerm {
         : this.silentSinceMs(broker, incarnation);
     const unheard = [...new Set([...this.#unheardBut(broker), ...late])].filter((id) => id !== broker);
     const others = unheard.length === 0 ? {} : { unheard };
+    const unplanned = lifecycle === 'down' && !leaseEnded;
+    if (unplanned) this.storeDampingDefault();
     const command = {
       type: 'setLifecycle',
       broker,
@@ -260,11 +269,26 @@ export class LeaderTerm {
       lifecycle,
       silentSinceMs,
       ...others,
-      ...(lifecycle === 'down' && !leaseEnded && { unplanned: true }),
+      ...(unplanned && { unplanned }),
       ...(leaseEnded && { leaseEnded }),
       ...(leaseOver && { leaseOver }),
     } as const;
     await this.proposeEnding(broker, command);
+  }
+
+  /**
+   * Writes the default of `dampAfterDowns` into the policy. Call it before a down can count, for the reason that
+   * `policyOfLog` gives.
+   */
+  storeDampingDefault(): void {
+    const { policy, policyRevision } = this.#options.node.state;
+    if (this.#storingDefault.isBusy || policy.dampAfterDowns !== undefined) return;
+    const { dampAfterDowns } = policyInForce(policy);
+    this.#storingDefault.propose({
+      type: 'setPolicy',
+      expectedRevision: policyRevision,
+      patch: { dampAfterDowns },
+    });
   }
 
   /**

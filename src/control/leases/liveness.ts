@@ -28,6 +28,8 @@ interface Contact {
   diedOf?: string;
   /** When the broker was last heard, on the clock that stops while this process is stalled. */
   heardAwakeMs: number;
+  /** Since when the broker has been heard on one connection and without a gap, on the same clock. */
+  steadyAwakeMs: number;
   /** When the broker was last heard, on the real monotonic clock. */
   heardAtMs: number;
   /**
@@ -42,6 +44,9 @@ const IMPORTED_START_MS = 60_000;
 
 /** A tick that comes later than this many intervals means that this process's own event loop has stalled. */
 const STALL_TICKS = 2;
+
+/** A longer silence is a gap, in heartbeats. A node may hold a heartbeat back for a quarter of one. */
+const GAP_BEATS = 1.5;
 
 /**
  * Tracks when the Raft leader last heard each broker. The times are only in the leader's memory, so a new
@@ -105,6 +110,8 @@ export class Liveness {
     const contact = this.#contact(broker, incarnation);
     if (contact.incarnation !== incarnation) return false;
     if (contact.session !== null && isOlderSession(session, contact.session)) return false;
+    const isNew = contact.session === null || isOlderSession(contact.session, session);
+    if (isNew || this.#isInterrupted(contact)) contact.steadyAwakeMs = this.#awakeNowMs();
     contact.session = session;
     contact.disconnected = false;
     contact.heardAwakeMs = this.#awakeNowMs();
@@ -243,6 +250,12 @@ export class Liveness {
     return this.#awakeNowMs() - this.#contact(id, incarnation).heardAwakeMs;
   }
 
+  /** Returns for how long the broker has been heard on its present connection without a gap, ms. */
+  steadyForMs({ id, incarnation }: BrokerRow): number {
+    const contact = this.#contact(id, incarnation);
+    return this.#isInterrupted(contact) ? 0 : contact.heardAwakeMs - contact.steadyAwakeMs;
+  }
+
   /** Returns how long ago the broker's connection closed, ms, or `null` if it is not known to be closed. */
   closedForMs({ id, incarnation }: BrokerRow): number | null {
     const { disconnected, closedAtMs } = this.#contact(id, incarnation);
@@ -279,6 +292,10 @@ export class Liveness {
     this.#contacts.delete(broker);
   }
 
+  #isInterrupted({ disconnected, heardAwakeMs }: Contact): boolean {
+    return disconnected || this.#awakeNowMs() - heardAwakeMs > GAP_BEATS * this.heartbeatMs;
+  }
+
   #reliedOnUntilMs({ session, earlierLeaseEndsMs }: Contact): number {
     return session?.nonExclusive === true
       ? earlierLeaseEndsMs
@@ -301,6 +318,7 @@ export class Liveness {
       disconnected: false,
       closedAtMs: 0,
       heardAwakeMs: this.#awakeNowMs(),
+      steadyAwakeMs: this.#awakeNowMs(),
       heardAtMs: this.#clock.now(),
       earlierLeaseEndsMs: known === undefined ? 0 : this.#reliedOnUntilMs(known),
     };

@@ -96,16 +96,23 @@ export class Witnesses {
       : RETURN_MS - closedForMs;
   }
 
+  /**
+   * A follower that was itself cut off a moment ago proves nothing, since one short fault would supply both witnesses. So the
+   * nodes must have heard one of the followers throughout. To ask that of all would slow down the loss of a zone with a node.
+   */
   #followersAgree({ id }: BrokerRow): boolean {
-    const { state } = this.#options;
+    const { state, leases } = this.#options;
     const followers = new Set(
       rowsWithCopyOn(state, id).flatMap(({ leader, inSync }) => (leader === id ? inSync : [])),
     );
-    const running = [...followers].filter((follower) => {
-      const row = state.brokers.get(follower);
-      return row !== undefined && isServing(row) && this.#lostInMs(row) >= 1;
-    });
-    return running.length > 0 && running.every((follower) => this.#reports.get(follower)?.has(id) === true);
+    const running = [...followers]
+      .flatMap((follower) => state.brokers.get(follower) ?? [])
+      .filter((row) => isServing(row) && this.#lostInMs(row) >= 1);
+    const { liveness } = leases;
+    return (
+      running.every((row) => this.#reports.get(row.id)?.has(id) === true) &&
+      running.some((row) => liveness.steadyForMs(row) >= SILENT_BEATS * liveness.heartbeatMs)
+    );
   }
 
   #declare(row: BrokerRow): void {

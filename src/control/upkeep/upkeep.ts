@@ -1,9 +1,4 @@
-import {
-  MAX_STOPPING_MS,
-  nextModeEndMs,
-  nextPauseEndMs,
-  policyInForce,
-} from '../../../placement/model/index.ts';
+import { MAX_STOPPING_MS, nextModeEndMs, nextPauseEndMs } from '../../../placement/model/index.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import { EvenkeelError } from '../../errors.ts';
@@ -40,7 +35,6 @@ export class BrokerUpkeep {
   readonly #endingModes: UpkeepProposals;
   readonly #endingShutdowns: UpkeepProposals;
   readonly #resuming: UpkeepProposals;
-  readonly #storingDefault: UpkeepProposals;
   readonly #storingRefusal: UpkeepProposals;
   readonly #lengthening: UpkeepProposals;
   readonly #marking: UpkeepProposals;
@@ -63,7 +57,6 @@ export class BrokerUpkeep {
     this.#silence = new SilenceWatch(leaderTerm, options);
     const pending = (failure: string): UpkeepProposals =>
       new UpkeepProposals(leaderTerm, options.log, failure);
-    this.#storingDefault = pending('could not store the default of dampAfterDowns');
     this.#storingRefusal = pending('could not store the refusal of a broker');
     this.#lengthening = pending('could not allow longer leases');
     this.#marking = pending('could not store whether the broker can be reached');
@@ -121,7 +114,7 @@ export class BrokerUpkeep {
       const isSilent =
         leaseOver !== undefined ||
         (serves && liveness.isSilent(row) && !this.#leaderTerm.outages.excuses(row));
-      if (isSilent || row.unreachable === true || row.downsAtMs !== undefined) this.#storeDampingDefault();
+      if (row.unreachable === true || row.downsAtMs !== undefined) this.#leaderTerm.storeDampingDefault();
       if (isSilent) this.#declare(row.id, row.incarnation, 'down', leaseOver);
     }
   }
@@ -182,21 +175,6 @@ export class BrokerUpkeep {
     const { node, timings } = this.#options;
     const entry = longLeasesEntry(this.#leaderTerm.nowMs(), timings, node.state);
     if (entry !== null && !this.#lengthening.isBusy) this.#lengthening.propose(entry);
-  }
-
-  /**
-   * Writes the default of `dampAfterDowns` into the policy before a down can count. `policyOfLog` explains
-   * why that is needed.
-   */
-  #storeDampingDefault(): void {
-    const { policy, policyRevision } = this.#options.node.state;
-    if (this.#storingDefault.isBusy || policy.dampAfterDowns !== undefined) return;
-    const { dampAfterDowns } = policyInForce(policy);
-    this.#storingDefault.propose({
-      type: 'setPolicy',
-      expectedRevision: policyRevision,
-      patch: { dampAfterDowns },
-    });
   }
 
   #endModes(): void {

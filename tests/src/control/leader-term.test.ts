@@ -11,6 +11,7 @@ let l: HandLeader;
 
 beforeEach(() => {
   l = new HandLeader();
+  l.state.policy({ dampAfterDowns: 1 });
 });
 
 const disconnect = (id: string): void => l.term.leases.liveness.disconnected(id, 1, sessionOf(id).session);
