@@ -196,6 +196,10 @@ export const FEATURES = {
     changes:
       '`lapsed` and `eligible` of an assignment, and `lapsed` of a report. An eligible copy may be promoted, and a change of `minInSync` raises the generations',
   },
+  plainMinimums: {
+    since: 10,
+    changes: 'an entry that alters a resource removes its `nextMinInSync`, and never sets it',
+  },
 } as const satisfies Record<string, FeatureRow>;
 
 export type Feature = keyof typeof FEATURES;

@@ -32,8 +32,8 @@ export function* exportCluster(state: StateView, nowMs: number): Generator<void,
     brokers: [...state.brokers.values()].map(
       ({ unreachable: _mark, ...row }) => afterEndedModes([row], nowMs)[0] ?? row,
     ),
-    // The CLI of the previous release refuses a file with a key that it does not know.
-    resources: [...state.resources.values()].map(({ nextMinInSync: _due, ...row }) => row),
+    // Only stored data of cluster version 9 has `nextMinInSync`, which means nothing to an import.
+    resources: [...state.resources.values()].map(({ nextMinInSync: _unused, ...row }) => row),
     assignments: [],
     policy: state.policy,
     stops: state.stops,

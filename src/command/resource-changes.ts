@@ -1,13 +1,15 @@
 import {
+  alteredCopies,
   compareStrings,
   findFinalActs,
   hasFeature,
+  lacksMinimum,
   patchLabels,
   protectionProblem,
   resourceKey,
   resourceRow,
   resourceSettings,
-  withNextMinInSync,
+  SAFE_MIN_IN_SYNC,
   type Broker,
   type FinalAct,
   type Resource,
@@ -57,13 +59,22 @@ export function* resourceChanges(
     const refusal = check(change);
     if (refusal !== null) return refusal;
     if (change.action === 'alter' && hasFeature(state, 'nextMinInSync'))
-      changes[i] = { ...change, after: resourceRow(withNextMinInSync(change.before, change.after)) };
+      changes[i] = { ...change, after: resourceRow(storedCopies(state, change.before, change.after)) };
     resources += Number(change.before === null) - Number(change.after === null);
     shards += (change.after?.shards ?? 0) - (change.before?.shards ?? 0);
   }
   return (
     overLimit('resources', resources, MAX_RESOURCES) ?? overLimit('shards', shards, MAX_SHARDS) ?? changes
   );
+}
+
+/** Nothing reads `nextMinInSync`, but at version 9 the state must equal that of a node of release 0.11.0. */
+function storedCopies(state: ResourceState, before: Resource, after: Resource): Resource {
+  const row = alteredCopies(before, after);
+  if (hasFeature(state, 'plainMinimums') || !lacksMinimum(after)) return row;
+  return after.replicationFactor > before.replicationFactor
+    ? { ...row, nextMinInSync: SAFE_MIN_IN_SYNC }
+    : after;
 }
 
 /** Returns the resource that a command names, if it exists at the expected revision. */

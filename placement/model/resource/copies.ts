@@ -44,7 +44,8 @@ export function newCopies({
 
 /**
  * Fills in the settings that guard records. A new resource gets the defaults, and an existing one keeps its own.
- * Call it before a command is proposed: in a stored entry or a cluster file, a missing `minInSync` means 1.
+ * Call it before a command is proposed: in a stored entry or a cluster file, a missing `minInSync` means 1
+ * until the Raft leader raises it.
  */
 export function completeResource(wanted: WantedResource, existing?: Resource): Resource {
   if (existing === undefined) return { zonePolicy: null, ...withoutMinimum(wanted), ...newCopies(wanted) };
@@ -60,16 +61,14 @@ export function completeResource(wanted: WantedResource, existing?: Resource): R
 }
 
 /**
- * Returns an altered resource with the `nextMinInSync` that it is due. A higher minimum would stop appends until the new
- * copies have caught up, so a raised replication factor only announces it.
+ * Whether a resource is due `SAFE_MIN_IN_SYNC`. It gets that only once its shards have `SAFE_COPIES` in sync, since appends
+ * would otherwise stop while copies catch up, or at each restart in a cluster of two brokers.
  */
-export function withNextMinInSync(before: Resource, after: Resource): Resource {
-  const { nextMinInSync, ...plain } = after;
-  if (before.replicationFactor > 1 && isMoot(after)) return withoutMinimum(plain);
-  const lacksMinimum =
-    after.durable && after.replicationFactor >= SAFE_COPIES && after.minInSync === undefined;
-  if (!lacksMinimum) return nextMinInSync === undefined ? after : plain;
-  return after.replicationFactor > before.replicationFactor
-    ? { ...plain, nextMinInSync: SAFE_MIN_IN_SYNC }
-    : after;
+export function lacksMinimum({ durable, replicationFactor, minInSync }: Resource): boolean {
+  return durable && replicationFactor >= SAFE_COPIES && minInSync === undefined;
+}
+
+/** Returns an altered resource without the minimums that mean nothing. */
+export function alteredCopies(before: Resource, { nextMinInSync: _unused, ...after }: Resource): Resource {
+  return before.replicationFactor > 1 && isMoot(after) ? withoutMinimum(after) : after;
 }

@@ -22,7 +22,7 @@ export const resourceSettings = {
     max: 16,
     optional: true,
     meaning:
-      'with fewer copies in sync, the leader refuses appends; at most `replicationFactor`, and 1 if absent',
+      'with fewer copies in sync, the leader refuses appends; at most `replicationFactor`. If absent it is 1, and a durable resource gets 2 once every shard has three copies in sync',
   },
   zonePolicy: {
     type: 'oneOf',
@@ -96,8 +96,7 @@ export const resourceFields = {
   nextMinInSync: {
     ...resourceSettings.minInSync,
     since: versionOf('nextMinInSync'),
-    meaning:
-      'after a raise of `replicationFactor`: the `minInSync` that it gets once every shard has so many copies in sync',
+    meaning: 'ignored; cluster version 9 stores it after a raise of `replicationFactor`',
   },
   durable: {
     type: 'boolean',

@@ -8,7 +8,7 @@ import type { LeaderTerm } from '../leader-term.ts';
 import type { ControlOptions } from '../options.ts';
 import { isLarge } from '../outages/failover.ts';
 import { brokersToForget } from './forget.ts';
-import { dueMinimums } from './next-minimum.ts';
+import { dueMinimums } from './minimums.ts';
 import { UpkeepProposals } from './proposals.ts';
 import { SilenceWatch } from './silence.ts';
 
@@ -206,7 +206,9 @@ export class BrokerUpkeep {
 
   #raiseMinimums(): void {
     if (this.#raisingMinimums.isBusy) return;
-    for (const command of dueMinimums(this.#options.node.state)) this.#raisingMinimums.propose(command);
+    const { liveness } = this.#leaderTerm.leases;
+    const commands = dueMinimums(this.#options.node.state, (row) => liveness.isConnected(row));
+    for (const command of commands) this.#raisingMinimums.propose(command);
   }
 
   #forget(): void {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { completeResource, withNextMinInSync } from '../../../placement/model/resource/copies.ts';
+import { alteredCopies, completeResource, lacksMinimum } from '../../../placement/model/resource/copies.ts';
 import { resource } from '../../support/rows.ts';
 
 const TRIAL = { replicationFactor: 1, minInSync: 1 };
@@ -7,8 +7,8 @@ const safe = resource('s', 1, { replicationFactor: 3, minInSync: 2 });
 
 it.each([
   ['is created so', completeResource({ ...safe, ...TRIAL })],
-  ['is altered so', withNextMinInSync(safe, { ...safe, ...TRIAL })],
+  ['is altered so', alteredCopies(safe, { ...safe, ...TRIAL })],
   ['is applied twice', completeResource({ ...safe, ...TRIAL }, completeResource({ ...safe, ...TRIAL }))],
 ])('a trial with one copy that %s is due two copies in sync once it gets three', (_, trial) => {
-  expect(withNextMinInSync(trial, { ...trial, replicationFactor: 3 }).nextMinInSync).toBe(2);
+  expect(lacksMinimum(alteredCopies(trial, { ...trial, replicationFactor: 3 }))).toBe(true);
 });

@@ -6,9 +6,9 @@ import { CLUSTER_VERSIONS } from '../../../src/version.ts';
 import { fixturePath, NODES, readFixture } from '../../support/fixtures.ts';
 import { agreed, startBrokers, worldOf } from './fixture-world.ts';
 
-test('the streams of 0.10.0 keep their settings through the upgrade, and through a list that omits them', async () => {
+test('the streams of 0.10.0 gain only a missing minInSync through the upgrade, and keep their settings through a list that omits them', async () => {
   const { resources } = readFixture('0.10.0', 'restored');
-  // A stream with three copies and no minimum is the one that a new default could change.
+  // A stream with three copies and no minimum is the only one that changes.
   expect(resources.find(({ replicationFactor }) => replicationFactor === 3)).not.toHaveProperty('minInSync');
   const world = await worldOf('0.10.0', 'restored');
   const state = await agreed(
@@ -39,7 +39,11 @@ test('the streams of 0.10.0 keep their settings through the upgrade, and through
   await world.outcome(admin.call('resource.create', { name: 'created', shards: 1 }));
   await world.advance(1_000);
   expect(answer).toMatchObject({ created: 1, altered: 0 });
-  expect(resources.map(({ kind, name }) => state.resources.get(`${kind}:${name}`))).toEqual(resources);
+  expect(resources.map(({ kind, name }) => state.resources.get(`${kind}:${name}`))).toEqual(
+    resources.map((row) =>
+      row.replicationFactor === 3 ? { ...row, minInSync: 2, revision: expect.any(Number) } : row,
+    ),
+  );
   for (const key of ['stream:listed', 'stream:created'])
     expect(state.resources.get(key)).toMatchObject({ replicationFactor: 3, minInSync: 2 });
 });

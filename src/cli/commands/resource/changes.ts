@@ -6,7 +6,7 @@ import { previewLines, notePreview, withPreview, type DryRun } from '../placemen
 import { copyNotes, finalQuestions, weakeningQuestions } from './questions.ts';
 
 /** The values of the fields that a row may lack, where that is not `null`. */
-const IF_ABSENT: Partial<Resource> = { protected: false, exclusive: true, minInSync: 1 };
+const IF_ABSENT: Partial<Resource> = { protected: false, exclusive: true };
 
 /** The answer of a dry run. */
 export interface DryRunAnswer {

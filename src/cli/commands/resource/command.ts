@@ -35,7 +35,6 @@ const COLUMNS: readonly Column<ResourceItem>[] = [
 /** The columns that a table has only if one of its resources uses that setting. */
 const RARE_COLUMNS: readonly (Column<ResourceItem> & { readonly usual?: boolean })[] = [
   { name: 'MIN IN SYNC', cell: ({ minInSync }) => minInSync ?? null },
-  { name: 'NEXT MIN IN SYNC', cell: ({ nextMinInSync }) => nextMinInSync ?? null },
   { name: 'CONSTRAINTS', cell: ({ constraints }) => (constraints ? constraintsText(constraints) : null) },
   { name: 'LEADER ZONES', cell: ({ leaderZones }) => (leaderZones ? leaderZones.join(',') || 'any' : null) },
   { name: 'EXCLUSIVE', cell: ({ exclusive }) => exclusive ?? true, usual: true },

@@ -2,7 +2,7 @@
 import { resourceKey } from '../../../../placement/model/fields/names.ts';
 import { findFinalActs, protectionProblem, type FinalAct } from '../../../../placement/model/final-acts.ts';
 import type { Resource } from '../../../../placement/model/index.ts';
-import { SAFE_COPIES, SAFE_MIN_IN_SYNC } from '../../../../placement/model/resource/copies.ts';
+import { lacksMinimum, SAFE_COPIES, SAFE_MIN_IN_SYNC } from '../../../../placement/model/resource/copies.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { firstOf } from '../../../platform/text/lists.ts';
 import { type Question } from '../../framework/confirm.ts';
@@ -74,12 +74,9 @@ export function copyNotes(changes: readonly Change[]): string[] {
         .filter(fits)
         .map(({ after }) => nameOf(after)),
     );
-  const isRaised = ({ before, after }: Alteration): boolean =>
-    after.durable &&
-    after.replicationFactor > Math.max(before.replicationFactor, SAFE_COPIES - 1) &&
-    after.minInSync === undefined;
-  const due = named((change) => isRaised(change) && change.after.nextMinInSync !== undefined);
-  const held = named((change) => isRaised(change) && change.after.nextMinInSync === undefined);
+  const due = named(
+    ({ before, after }) => after.replicationFactor > before.replicationFactor && lacksMinimum(after),
+  );
   const tight = named(
     ({ before, after }) =>
       after.replicationFactor < before.replicationFactor &&
@@ -87,9 +84,7 @@ export function copyNotes(changes: readonly Change[]): string[] {
       after.minInSync === after.replicationFactor,
   );
   return [
-    due && `${due} gets minInSync ${SAFE_MIN_IN_SYNC} once every shard has so many copies in sync`,
-    held &&
-      `warning: the cluster version is too low to raise minInSync by itself, so give ${held} --min-in-sync ${SAFE_MIN_IN_SYNC} once the new copies are in sync`,
+    due && `${due} gets minInSync ${SAFE_MIN_IN_SYNC} once every shard has ${SAFE_COPIES} copies in sync`,
     tight &&
       `warning: ${tight} refuses appends whenever one of its brokers is away, unless you lower --min-in-sync too`,
   ].filter((line) => line !== '');

@@ -75,7 +75,7 @@ it.each([
   await world.cli('stream create a --shards 2 --replication-factor 1 --wait');
   const raised = await world.cli(line, fileOf({ name: 'a', shards: 2, replicationFactor: 3 }));
   expect(raised.note).toContain('gets minInSync 2 once');
-  expect(await copiesOf(world, 'a')).toEqual({ replicationFactor: 3, nextMinInSync: 2 });
+  expect(await copiesOf(world, 'a')).toEqual({ replicationFactor: 3 });
   for (let second = 0; second < 30; second++) {
     expect((await world.cli('placement replication -o json')).out).not.toContain('refusingAppends');
     await world.advance(1_000);
@@ -93,6 +93,31 @@ it.each([
   await world.cli(`stream alter a ${flags}`);
   await world.advance(30_000);
   expect(await copiesOf(world, 'a')).toEqual(copies);
+});
+
+it('an imported stream gets minInSync 2, unless it has its own', async () => {
+  const world = await CliWorld.start();
+  await world.cli('stream create own --shards 1 --min-in-sync 1');
+  await world.cli('stream create bare --shards 2');
+  const file = JSON.parse((await world.cli('export')).out);
+  delete file.resources.find(({ name }) => name === 'bare').minInSync;
+  const imported = await world.cli('import -f c.json --overwrite --yes', {
+    files: { 'c.json': JSON.stringify(file) },
+  });
+  expect(imported).toMatchObject({ code: 0 });
+  await world.cli('apply -f r.json', fileOf({ name: 'own', shards: 1 }));
+  await world.advance(30_000);
+  expect({ own: await copiesOf(world, 'own'), bare: await copiesOf(world, 'bare') }).toEqual({
+    own: { replicationFactor: 3, minInSync: 1 },
+    bare: { replicationFactor: 3, minInSync: 2 },
+  });
+});
+
+it('apply says that a file gives a stream a minInSync of its own', async () => {
+  const world = await CliWorld.start();
+  await world.cli('stream create a --shards 1 --replication-factor 2');
+  const pinned = await world.cli('apply -f r.json', fileOf({ name: 'a', shards: 1, minInSync: 1 }));
+  expect(pinned.note).toContain('minInSync null -> 1');
 });
 
 it('lowering the factor to or below minInSync names the way out', async () => {
