@@ -20,6 +20,8 @@ import {
   withAim,
   withEvent,
   withHome,
+  withLapses,
+  withoutLapses,
   writeStep,
   type Assignment,
   type Broker,
@@ -196,7 +198,12 @@ export class WhatIfCluster extends Cluster {
 
   /** Applies a change that a broker reports to a row. `null` changes nothing. */
   change(row: Assignment, change: RowChange | null, { opensEpoch } = { opensEpoch: false }): void {
-    if (change !== null) this.put(changed(row, change, { opensEpoch }));
+    if (change !== null) this.put(this.#notingLapses(changed(row, change, { opensEpoch }), row));
+  }
+
+  #notingLapses(next: Assignment, before: Assignment | undefined): Assignment {
+    const { durable, minInSync } = this.resourceOf(next.shard);
+    return durable && before !== undefined ? withLapses(next, before, minInSync) : next;
   }
 
   /** Every assignment that has a copy on the broker, in shard order. */
@@ -278,7 +285,8 @@ export class WhatIfCluster extends Cluster {
       throw new Error(`the planner decided a ${step.step} that the cluster refuses: ${refusal.detail}`);
     const finished = current === undefined ? null : this.#finishedBy(step, current);
     const byHand = step.why.rule === BY_HAND;
-    const written = writeStep(current, step, { maxGeneration: this.#maxGeneration });
+    const stepped = writeStep(current, step, { maxGeneration: this.#maxGeneration });
+    const written = this.#notingLapses(stepped, current);
     const row = byHand ? withAim(written, undefined) : written;
     this.tell({ kind: 'step', step, previous: current });
     this.note(stepEvent(current, row, step.step, byHand, this.brokers.get(row.leader)));
@@ -297,7 +305,7 @@ export class WhatIfCluster extends Cluster {
       stops: this.stops,
       brokers: this.brokers.values(),
       resources: this.resources.values(),
-      assignments: this.assignments.values(),
+      assignments: [...this.assignments.values()].map(withoutLapses),
       policy: this.facts.policy,
     });
   }
