@@ -52,6 +52,15 @@ it.each(Array.from({ length: scaled(80) }, (_, n) => n + 1))(
   },
 );
 
+// Twelve seeds in a row play each scene on each layer.
+it.each(Array.from({ length: scaled(48) }, (_, n) => n + 1))(
+  'three copies survive one fault by themselves, in seed %i',
+  async (seed) => {
+    const result = await runPlan(drawPlan(seed, { brokers: true, only: ['threeCopies'] }), SERVER_TARGET);
+    expect(result.failure).toBeNull();
+  },
+);
+
 it.each(Array.from({ length: scaled(100) }, (_, n) => n + 1))(
   'no late step breaks an order, and no command waits for a layout, in seed %i',
   async (seed) => {

@@ -45,11 +45,13 @@ describe('minInSync', () => {
     await w.outcome(w.of(leader).broker.close());
     w.add(leader);
     await w.advance(1_000);
-    expect(await read()).toMatchObject(REFUSED);
+    // The restarted leader cannot tell whether its second record was acknowledged.
+    expect(await read()).toMatchObject({ records: [{ offset: 0 }], end: 2 });
+    expect(await w.outcome(w.request('read', shard, { from: 1 }))).toMatchObject(REFUSED);
     w.add(follower);
     await w.calm();
     await w.advance(100);
-    expect(await read()).toMatchObject({ end: 2 });
+    expect(await read()).toMatchObject({ records: [{ offset: 0 }, { offset: 1 }], end: 2 });
   });
 
   it('reaches a serving leader when it is raised and when it is lowered', async () => {
