@@ -63,6 +63,8 @@ export interface WatchedAssignment extends Omit<Assignment, 'load' | 'sizeBytes'
    * before it confirms.
    */
   readonly adopted?: true;
+  /** Where the leader's log ended when this epoch began, if a restore or an adoption began it. */
+  readonly resumedAt?: { readonly lastEpoch: number; readonly end: number };
 }
 
 /** A new, changed or removed assignment, broker or resource, as a watch reports it. */

@@ -21,13 +21,22 @@ export function noteInSync(entry: Entry, { inSync }: WatchedAssignment, { broker
 
 /**
  * Whether a leader may lack writes of a copy. Positions do not show that for a leader that went back in time and has written since.
- * So a leader is also doubted if it has restarted since the copy was last in sync with it.
+ * So a leader is also doubted if it has registered again since the copy was last in sync with it, unless the row shows
+ * that it began this epoch with all writes of the copy, as after a restore.
  */
-export function isInDoubt(entry: Entry, leader: string, theirs: Position, { brokers }: BrokerView): boolean {
+export function isInDoubt(
+  entry: Entry,
+  row: WatchedAssignment,
+  theirs: Position,
+  { brokers }: BrokerView,
+): boolean {
+  if (isAhead(asLogPosition(entry.position), asLogPosition(theirs))) return true;
   const hasRestarted = entry.inSyncWith.some(
-    ([id, was]) => id === leader && was !== brokers.get(id)?.incarnation,
+    ([id, was]) => id === row.leader && was !== brokers.get(id)?.incarnation,
   );
-  return hasRestarted || isAhead(asLogPosition(entry.position), asLogPosition(theirs));
+  const { resumedAt } = row;
+  const beganWithAll = resumedAt?.lastEpoch === entry.position.epoch && resumedAt.end >= entry.position.end;
+  return hasRestarted && !beganWithAll;
 }
 
 /** Moves the files of a closed copy away, and logs where they are. */

@@ -75,7 +75,8 @@ export class ManagedCopy<C extends Copy> {
   #wait: { readonly controller: AbortController; readonly isWanted: () => boolean } | null = null;
   /** For an uncompared follower, the position that its leader had. It is compared once it has reached that. */
   #comparedAt: Position | null = null;
-  readonly #atMs = { opened: 0, reopen: -Infinity, check: 0, size: -Infinity };
+  /** `followed` is when a follower last began to follow, was in sync, or changed its position. */
+  readonly #atMs = { opened: 0, reopen: -Infinity, check: 0, size: -Infinity, followed: 0 };
   /** Whether the engine has shown its position since it last failed or stopped. It may have been filled again before that. */
   #hasPosition = false;
   /** Set for good once no row names the copy. A later row is that of a shard which has begun anew. */
@@ -249,6 +250,7 @@ export class ManagedCopy<C extends Copy> {
     const position = await engine.position();
     this.entry.isEmptied = position.end === 0 && (this.entry.isEmptied || this.entry.position.end > 0);
     this.#hasPosition = true;
+    if (position.end !== this.entry.position.end) this.#atMs.followed = this.#host.clock.now();
     return (this.entry.position = position);
   }
 
@@ -367,17 +369,20 @@ export class ManagedCopy<C extends Copy> {
   }
 
   async #follow(engine: Engine<C>, role: Role & { kind: 'follow' }): Promise<number> {
-    const { self, client, directory, uncompared, questions } = this.#host;
+    const { self, clock, limits, client, directory, uncompared, questions } = this.#host;
     const { row, leader } = role;
     const signal = this.#signalWhile(() => this.#role().key === role.key);
-    if (this.#has !== role.key) {
+    if (row.inSync.includes(self)) this.#atMs.followed = clock.now();
+    // An engine may be unable to resume by itself, as when its leader has dropped the log that it needs.
+    const isStuck = clock.now() - this.#atMs.followed > limits.roleMs;
+    if (this.#has !== role.key || isStuck) {
       await this.#standBy(engine);
       if (this.entry.position.end > 0 && !row.inSync.includes(self)) {
         const keep = await unlessAborted(questions.mustKeep(this.asDiscard), signal);
         if (keep === true) return this.#setAside('kept');
         const theirs = signal.aborted ? null : await engine.position(leader).catch(() => null);
         if (theirs === null || signal.aborted) return EVERY_MS.peer;
-        if (isInDoubt(this.entry, leader.broker, theirs, client.view)) return this.#setAside('inDoubt');
+        if (isInDoubt(this.entry, row, theirs, client.view)) return this.#setAside('inDoubt');
       }
       await directory.seen.flush();
       if (signal.aborted) return 0;
@@ -386,6 +391,7 @@ export class ManagedCopy<C extends Copy> {
       this.condition.end();
       if (!follows) return this.#standBy(engine).then(() => 0);
       this.#took(role);
+      this.#atMs.followed = clock.now();
       this.condition.works();
       await this.#readPosition(engine);
       this.entry.isEmptied = false;

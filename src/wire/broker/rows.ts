@@ -7,7 +7,7 @@ import {
   splitShard,
   type Resource,
 } from '../../../placement/model/index.ts';
-import { ADOPTED } from '../../command/index.ts';
+import { ADOPTED, MAX_KEPT_COUNTER } from '../../command/index.ts';
 import type {
   WatchedAssignment,
   WatchedBroker,
@@ -48,6 +48,10 @@ export function watchedAssignment(row: AssignmentRow, state: StateView): Watched
   if (resource?.durable === false && !isService(resource)) watched.durable = false;
   if (resource?.exclusive === false) watched.exclusive = false;
   if (row.state === 'assigning' && row.decision?.rule === ADOPTED) watched.adopted = true;
+  const { resumed } = row;
+  // A rebuild from an export does not know the end, and stores the highest one.
+  if (resumed?.epoch === row.epoch && resumed.end < MAX_KEPT_COUNTER)
+    watched.resumedAt = { lastEpoch: resumed.lastEpoch, end: resumed.end };
   return watched;
 }
 
