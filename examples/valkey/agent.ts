@@ -122,14 +122,14 @@ const isAllowed = (command: unknown): command is string[] =>
   command.every((word) => typeof word === 'string' && word !== POSITION) &&
   [READS, WRITES].some((verbs) => verbs.test(command[0]));
 
-// The gate takes `POST /stream:kv/3` with a body such as ["INCR", "visits"].
+// The gate takes `POST /stream:kv/3`, which is a shard's id, with a body such as ["INCR", "visits"].
 async function pass(request: IncomingMessage, response: ServerResponse) {
   const answer = (status: number, body: object) => void response.writeHead(status).end(JSON.stringify(body));
   const { 'content-type': type, 'content-length': bytes } = request.headers;
   const command = type === 'application/json' && Number(bytes) < 1e6 && (await json(request).catch(() => {}));
   if (!isAllowed(command)) return answer(400, { error: 'send an allowed command as a JSON list of strings' });
   try {
-    answer(200, await host.run(request.url?.slice(1) ?? '', (copy) => copy.execute(command)));
+    answer(200, await host.run({ shardId: request.url?.slice(1) ?? '' }, (copy) => copy.execute(command)));
   } catch (error) {
     // After status 421 the router sends the command again, so that status must mean that nothing was done.
     const isElsewhere = error instanceof EvenkeelError && error.code === 'unavailable';

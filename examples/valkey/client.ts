@@ -10,8 +10,8 @@ const router = await connectRouter({ resources: ['kv'], copies: true });
 
 /** Sends a command to the gate of the agent that leads its key. After an error, a write may or may not have happened. */
 async function call(verb: string, key: string, ...values: string[]): Promise<unknown> {
-  const response = await router.send('kv', key, ({ address, shard }, signal) =>
-    fetch(`${address}/stream:kv/${shard}`, {
+  const response = await router.send('kv', key, ({ address, shardId }, signal) =>
+    fetch(`${address}/${shardId}`, {
       method: 'POST',
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify([verb, key, ...values]),

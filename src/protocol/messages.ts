@@ -80,6 +80,8 @@ export type WatchedChange =
 export interface WatchedRun {
   /** The resource's present key. */
   readonly resource: string;
+  /** What the ids of the shards begin with, if a rename has made that differ from `resource`. */
+  readonly resourceId?: string;
   readonly leader: string;
   /** The numbers of the shards. */
   readonly shards: readonly number[];

@@ -1,4 +1,5 @@
 import type { BrokerSettings } from '../../../placement/model/broker/broker.ts';
+import { traitLabels } from '../../../placement/model/broker/traits.ts';
 import { addressOf } from '../../../placement/model/shard/copy-facts.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { Random } from '../../platform/random.ts';
@@ -23,14 +24,14 @@ import { errorLineOf } from '../session/unserved-report.ts';
 import { setAside } from './before-following.ts';
 import { asLogPosition } from './comparison.ts';
 import { CopyProber } from './copy-prober.ts';
-import type { Copy } from './copy.ts';
+import type { Copy, CopyWork, ShardRef } from './copy.ts';
 import { NO_POSITION, type CopyDirectory, type Entry } from './directory.ts';
 import type { LedCopy } from './led-copy.ts';
 import { ManagedCopy, type CopyHost } from './managed-copy.ts';
 import type { CopiesOptions } from './options.ts';
 import { rowOf } from './roles.ts';
 
-const DEFAULT_LIMITS = { answerMs: 5_000, roleMs: 30_000 };
+const DEFAULT_LIMITS = { answerMs: 5_000, roleMs: 30_000, handOverMs: 5_000 };
 /** Calls that have waited this long count as stalled, ms. */
 const STALLED_MS = 2_000;
 const LOADED_POLL_MS = 100;
@@ -69,6 +70,7 @@ export class CopyBroker<C extends Copy> {
       open,
       answerMs = DEFAULT_LIMITS.answerMs,
       roleMs = DEFAULT_LIMITS.roleMs,
+      handOverMs = DEFAULT_LIMITS.handOverMs,
     } = options;
     const { connecting, random, directory, log, joining } = around;
     const { clock } = connecting;
@@ -83,7 +85,7 @@ export class CopyBroker<C extends Copy> {
         log,
         addresses: options.addresses ?? {},
         settings: options as Partial<BrokerSettings>,
-        labels: options.labels,
+        labels: { ...options.labels, ...traitLabels({ handOverMs: options.handOverMs }) },
         store: { identity: directory.identity, seen: directory.seen, records: directory },
         onLease: joining.onLease,
         onTrouble: joining.onTrouble,
@@ -100,6 +102,7 @@ export class CopyBroker<C extends Copy> {
       clock: awake,
       log,
       limits: { answerMs, roleMs },
+      handOverMs,
       client,
       directory,
       open,
@@ -122,20 +125,22 @@ export class CopyBroker<C extends Copy> {
     return this.#served().map(([, { row }]) => ({ shard: row.name ?? row.shard, epoch: row.epoch }));
   }
 
-  async run<T>(name: string, work: (copy: C, epoch: number) => T | Promise<T>): Promise<T> {
+  async run<T>(shard: ShardRef, work: CopyWork<C, T>): Promise<T> {
     // No write may be newer than the stored position in the cluster's history.
     const flushed = this.#around.directory.seen.flush();
     if (flushed !== null) await flushed;
-    const row = this.#client.view.named(name);
+    const { view } = this.#client;
+    const row = typeof shard === 'string' ? view.named(shard) : view.assignments.get(shard.shardId);
     const managed = row && this.#copies.get(row.shard);
     const led = managed && this.#servedBy(managed);
     if (!led) {
       const owner = row && row.leader !== this.#id && { owner: { leader: row.leader, epoch: row.epoch } };
+      const name = typeof shard === 'string' ? shard : `the shard with the id ${shard.shardId}`;
       const message = `broker ${this.#id} does not lead ${name} now; resolve its leader and retry`;
       throw new EvenkeelError('unavailable', message, { ...owner });
     }
     this.member.loads.add(led, 1);
-    return led.run(() => work(managed.engine!.copy, led.row.epoch));
+    return led.run((signal) => work(managed.engine!.copy, led.row.epoch, signal));
   }
 
   async close(timeoutMs: number | undefined): Promise<void> {

@@ -12,6 +12,12 @@ export interface Position {
   readonly end: number;
 }
 
+/** A shard's present name, such as `stream:orders/3`, or its id, which reaches the same shard after any rename. */
+export type ShardRef = string | { readonly shardId: string };
+
+/** What `run` calls on the copy that leads. `signal` aborts when the call is rejected with `outcome_unknown`, and the work must then stop. */
+export type CopyWork<C, T> = (copy: C, epoch: number, signal: AbortSignal) => T | Promise<T>;
+
 /** Another broker's copy of the same shard. */
 export interface Peer {
   readonly broker: string;
@@ -70,7 +76,7 @@ export interface Copy {
   lead(epoch: number): Promise<unknown>;
   /**
    * Makes the copy follow the leader, and reconnect by itself. It returns once the copy has the leader's history, and may take as long
-   * as a snapshot needs. It must keep what the copy has on its disk until it has that snapshot, or else show an empty position.
+   * as a snapshot needs. It is called again if the copy is out of sync and has stood still for `roleMs`. It must keep what the copy has on its disk until it has that snapshot, or else show an empty position.
    */
   follow(leader: Peer, following: Following): Promise<unknown>;
   /** Called on a leader, in quick succession while writes wait. It may wait up to 100 ms for `awaited` followers to catch up. */

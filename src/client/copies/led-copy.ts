@@ -26,6 +26,8 @@ interface Options {
   readonly end: number;
   /** This broker's leadership in the previous epoch, if its engine has led ever since. */
   readonly before: LedCopy | null;
+  /** How long a fence waits for work that still runs, ms. */
+  readonly handOverMs: number;
   /** Returns what the broker knows of the others. */
   readonly standing: () => Standing;
   /** Reads the clock, and returns whether the broker still has its lease. */
@@ -41,7 +43,8 @@ interface Call {
   /** The offset that covers its work. It is `null` until the engine has been asked after that work. */
   offset: number | null;
   acknowledge: (() => void) | null;
-  readonly reject: (error: unknown) => void;
+  /** Rejects the call, and aborts the signal of its work. */
+  readonly cutOff: (error: EvenkeelError) => void;
 }
 
 /** A copy that leads during one epoch, including the fence that ends it. It answers the calls that every required copy has. */
@@ -60,6 +63,7 @@ export class LedCopy implements Leadership, Waiter {
   /** The generation at which the last question to the engine began. Older offsets may be those of a disk that is gone. */
   #measuredAt = 0;
   #progressAtMs = 0;
+  #fencedAtMs: number | null = null;
   #hasStoodBy = false;
   #isClosed = false;
 
@@ -136,18 +140,23 @@ export class LedCopy implements Leadership, Waiter {
   }
 
   /** Runs the work, and resolves once every required copy has all that the engine had when the work ended. */
-  run<T>(work: () => T | Promise<T>): Promise<T> {
+  run<T>(work: (signal: AbortSignal) => T | Promise<T>): Promise<T> {
     const { refusal } = this.#set;
     if (refusal !== null) return Promise.reject(refusal);
     if (this.isIdle) this.#progressAtMs = this.#options.clock.now();
     return new Promise((resolve, reject) => {
-      const call: Call = { offset: null, acknowledge: null, reject };
+      const controller = new AbortController();
+      const cutOff = (error: EvenkeelError): void => {
+        reject(error);
+        controller.abort(error);
+      };
+      const call: Call = { offset: null, acknowledge: null, cutOff };
       const noteEnd = (): void => {
         this.#work.ended++;
         this.#options.onWork();
       };
       this.#calls.add(call);
-      (async () => work())().then(
+      (async () => work(controller.signal))().then(
         (result) => {
           call.acknowledge = () => resolve(result);
           noteEnd();
@@ -163,6 +172,7 @@ export class LedCopy implements Leadership, Waiter {
 
   /** Asks the engine for its progress, and answers what that allows. Returns whether any offset has changed. */
   async measure(progress: (awaited: number) => Promise<Progress>): Promise<boolean> {
+    this.#endLongCalls();
     const { ended, covered } = this.#work;
     const { generation } = this.#set.state.row;
     const covers = [...this.#calls].filter(
@@ -306,10 +316,26 @@ export class LedCopy implements Leadership, Waiter {
 
   /** Work that still runs stays listed, so that a hand-over waits for it. */
   #giveUp(what: string): void {
-    const message = `${this.row.name ?? this.row.shard} ${what}`;
     for (const call of this.#calls) {
-      call.reject(new EvenkeelError('outcome_unknown', message));
+      call.cutOff(this.#unknownOutcome(what));
       if (call.acknowledge !== null || this.#isClosed) this.#calls.delete(call);
     }
+  }
+
+  /** Lets a hand-over go on without work that outlasts it. Nothing that such work still writes is ever acknowledged. */
+  #endLongCalls(): void {
+    if (this.row.state !== 'draining') return;
+    const { clock, handOverMs } = this.#options;
+    if (clock.now() - (this.#fencedAtMs ??= clock.now()) < handOverMs) return;
+    const what = `was handed over, and the call took longer than handOverMs (${handOverMs} ms); ask the new leader whether it has the write`;
+    for (const call of this.#calls) {
+      if (call.acknowledge !== null) continue;
+      this.#calls.delete(call);
+      call.cutOff(this.#unknownOutcome(what));
+    }
+  }
+
+  #unknownOutcome(what: string): EvenkeelError {
+    return new EvenkeelError('outcome_unknown', `${this.row.name ?? this.row.shard} ${what}`);
   }
 }

@@ -1,12 +1,12 @@
 import { MAX_STOPPING_MS } from '../../../placement/model/broker/shutdown.ts';
 import { createSystemRandom } from '../../platform/random.ts';
 import { resolveConnecting } from '../connecting/connection-options.ts';
-import { checkOptions, FLAG, wholeNumber } from '../connecting/option-checks.ts';
+import { checkOptions, FLAG, required, TEXT, wholeNumber } from '../connecting/option-checks.ts';
 import { createWarningLog } from '../replica/log.ts';
 import { Joining } from '../replica/membership.ts';
 import { checkWork } from '../worker/options.ts';
 import { CopyBroker } from './copy-broker.ts';
-import type { Copy } from './copy.ts';
+import type { Copy, CopyWork, ShardRef } from './copy.ts';
 import { CopyDirectory } from './directory.ts';
 import { SYSTEM_FILES, type Files } from './files.ts';
 import { COPIES_RULES, type CopiesOptions } from './options.ts';
@@ -19,10 +19,11 @@ export interface ManagedCopies<C extends Copy> {
    * Runs a write or a read on the copy that leads the shard. It resolves once every copy in sync has all that the engine had when
    * the work returned, so a read never shows what a failover could undo. Calls run concurrently.
    *
+   * @param shard The shard's present name, or `{ shardId }` with the id that `resolve` or a router gives.
    * @throws {EvenkeelError} `unavailable` (ask the leader) or `too_few_in_sync` if the work has not run; `outcome_unknown` if its
    *   write may or may not survive. Also what the work throws.
    */
-  run<T>(shard: string, work: (copy: C, epoch: number) => T | Promise<T>): Promise<T>;
+  run<T>(shard: ShardRef, work: CopyWork<C, T>): Promise<T>;
   /** Returns the shards that the broker serves as leader at this moment. */
   shards(): { readonly shard: string; readonly epoch: number }[];
   /** Returns why the broker is not ready, or `null` if it has a lease and its copies are in sync. It suits a readiness probe. */
@@ -80,6 +81,7 @@ export async function manageCopiesOn<C extends Copy>(
       return reason;
     }),
     async run(shard, work) {
+      if (typeof shard !== 'string') checkOptions('run', shard, { shardId: required(TEXT) });
       checkWork('run', work);
       return broker.run(shard, work);
     },

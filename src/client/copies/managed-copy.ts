@@ -35,6 +35,7 @@ export interface CopyHost<C extends Copy> {
   readonly clock: Clock;
   readonly log: BrokerLog;
   readonly limits: Limits;
+  readonly handOverMs: number;
   readonly client: BrokerClient;
   readonly directory: CopyDirectory;
   readonly uncompared: UncomparedCopies;
@@ -304,7 +305,7 @@ export class ManagedCopy<C extends Copy> {
   }
 
   async #takeOver(engine: Engine<C>, role: Role & { kind: 'lead' }): Promise<number> {
-    const { self, clock, client, directory, uncompared, standing, onChange } = this.#host;
+    const { self, clock, client, directory, uncompared, standing, handOverMs, onChange } = this.#host;
     const { shard } = this.entry;
     const isCurrent = (): boolean =>
       this.#role().kind === 'lead' && rowOf(client, this.entry)?.epoch === role.row.epoch;
@@ -340,6 +341,7 @@ export class ManagedCopy<C extends Copy> {
         view: client.view,
         before: this.#ledBefore,
         standing,
+        handOverMs,
         hasLease: () => client.hasLease(),
         onWork: () => this.#stepSoon(),
         onChange: () => onChange(shard),

@@ -1,3 +1,4 @@
+import { MAX_TRAIT_MS } from '../../../placement/model/broker/traits.ts';
 import type { Random } from '../../platform/random.ts';
 import { BROKER_RULES } from '../connecting/broker-rules.ts';
 import type { ConnectionOptions } from '../connecting/connection-options.ts';
@@ -37,6 +38,8 @@ export interface CopiesOptions<C extends Copy> extends ConnectionOptions {
   readonly answerMs?: number | undefined;
   /** How long `standBy` and `lead` may take, and `follow` may go without a call of `onProgress`, ms; 30,000 by default. */
   readonly roleMs?: number | undefined;
+  /** How long a hand-over waits for the work of `run`, ms; 5,000 by default, at most 60,000. Longer calls end with `outcome_unknown`. */
+  readonly handOverMs?: number | undefined;
   /** With `true`, the shards of a crashed broker need not wait for its lease. Set it only if all reads and writes pass through `run`. */
   readonly reportDeath?: boolean | undefined;
   /** How long joining may take, ms; 10,000 by default. */
@@ -56,5 +59,6 @@ export const COPIES_RULES: Rules<CopiesOptions<Copy>> = {
   maxShards: wholeNumber(0),
   answerMs: wholeNumber(100, 600_000),
   roleMs: wholeNumber(100, 3_600_000),
+  handOverMs: wholeNumber(0, MAX_TRAIT_MS),
   log: withMethods('info', 'warn'),
 };

@@ -22,6 +22,8 @@ import type { Owner } from '../owner.ts';
 export interface Target {
   /** The number of the shard, from 0. */
   readonly shard: number;
+  /** The id of the shard, such as `stream:orders/3`. No rename changes it, so name the shard by it in a request to a broker. */
+  readonly shardId: string;
   readonly epoch: number;
   /** The id of the worker or broker that leads the shard. */
   readonly leader: string;
@@ -59,6 +61,8 @@ interface Leader extends Pick<Target, 'leader' | 'address' | 'addresses'>, Shard
  * object for each shard.
  */
 interface Table {
+  /** What the ids of the shards begin with. */
+  id: string;
   shards: number;
   isExclusive: boolean;
   /** The leader of each shard, or `null` until the shard is placed. */
@@ -100,7 +104,8 @@ export class Routes {
     if (!broker || !isWorthTrying(hint ? null : causeIn(table, resource, shard))) return null;
     if (hint !== undefined && broker.presence !== 'up') return null;
     const { leader, address, addresses } = broker;
-    const target = { shard, epoch: hint?.epoch ?? table.epochs[shard] ?? 0, leader, address, addresses };
+    const epoch = hint?.epoch ?? table.epochs[shard] ?? 0;
+    const target = { shard, shardId: `${table.id}/${shard}`, epoch, leader, address, addresses };
     return table.copies === null ? target : this.#withCopies(target, table);
   }
 
@@ -186,9 +191,10 @@ export class Routes {
   }
 
   /** Adds one run of a snapshot: the shards of a resource that have the same leader. */
-  addRun({ resource, leader, shards, epochs, exclusive }: WatchedRun): void {
+  addRun({ resource, resourceId = resource, leader, shards, epochs, exclusive }: WatchedRun): void {
     const table = this.#table(resource);
     const broker = this.#broker(leader);
+    table.id = resourceId;
     table.isExclusive = exclusive !== false;
     shards.forEach((shard, at) => setRoute(table, shard, broker, epochs[at] ?? 0));
   }
@@ -231,6 +237,7 @@ export class Routes {
     const { resource, number } = splitShard(name);
     const table = this.#table(resource);
     const { causes, hints } = table;
+    table.id = name === shard ? resource : splitShard(shard).resource;
     table.isExclusive = row.exclusive !== false;
     hints.delete(number);
     const cause = rowCause(row);
@@ -242,6 +249,7 @@ export class Routes {
 
   #table(resource: string): Table {
     const table = this.#tables.get(resource) ?? {
+      id: resource,
       shards: 0,
       isExclusive: true,
       leaders: [],

@@ -106,10 +106,17 @@ class Runs {
     const { resource, number } = splitShard(row.shard);
     const open = this.#open.get(resource);
     if (open === undefined || rowCause(row) !== null) return false;
-    const { leader } = row;
+    const { leader, resourceId } = row;
     let run = open.byLeader.get(leader);
     if (run === undefined || run.shards.length === SHARDS_PER_RUN) {
-      run = { resource, leader, shards: [], epochs: [], ...(!open.isExclusive && { exclusive: false }) };
+      run = {
+        resource,
+        ...(resourceId !== undefined && { resourceId }),
+        leader,
+        shards: [],
+        epochs: [],
+        ...(!open.isExclusive && { exclusive: false }),
+      };
       open.byLeader.set(leader, run);
       this.list.push(run);
     }

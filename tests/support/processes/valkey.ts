@@ -137,8 +137,8 @@ export class ValkeyHosts {
   /** Sends a command through a gate. Its second word is the key. */
   async call(resource: string, command: readonly unknown[], patienceMs = 60_000): Promise<unknown> {
     const key = String(command[1]);
-    const response = await this.router.send(resource, key, ({ address, shard }) =>
-      fetch(`${address}/stream:${resource}/${shard}`, {
+    const response = await this.router.send(resource, key, ({ address, shardId }) =>
+      fetch(`${address}/${shardId}`, {
         method: 'POST',
         headers: { 'content-type': 'application/json' },
         body: JSON.stringify(command),

@@ -52,7 +52,14 @@ describe('the routes of a router with the option copies', () => {
 
   it('differ from those of other routers, which name no copies', () => {
     const target = routed(false).assign({ inSync: ['b1', 'b2'], copyAddresses });
-    expect(Object.keys(target ?? {})).toEqual(['shard', 'epoch', 'leader', 'address', 'addresses']);
+    expect(Object.keys(target ?? {})).toEqual([
+      'shard',
+      'shardId',
+      'epoch',
+      'leader',
+      'address',
+      'addresses',
+    ]);
   });
 });
 

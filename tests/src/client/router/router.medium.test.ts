@@ -78,6 +78,10 @@ describe('route', () => {
     await world.call('resource.rename', { name: 'orders', to: 'sales' });
     await become('sales', of(5));
     expect(shards('orders')).toEqual(none);
+    await world.advance(1_000);
+    // One router has learned of the rename from changes, and the other reads it in a snapshot.
+    for (const each of [router, await world.router({ resources: ['sales'] })])
+      expect(each.route('sales', 'a')?.shardId).toBe(`stream:orders/${shardOf('a', 5)}`);
     await world.call('resource.delete', { name: 'sales' });
     await become('sales', none);
   });
