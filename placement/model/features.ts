@@ -200,6 +200,11 @@ export const FEATURES = {
     since: 10,
     changes: 'an entry that alters a resource removes its `nextMinInSync`, and never sets it',
   },
+  fixedShards: {
+    since: 10,
+    changes:
+      'a resource gets no more shards if a broker with the label `evenkeel/fixed-shards` may have its copies',
+  },
 } as const satisfies Record<string, FeatureRow>;
 
 export type Feature = keyof typeof FEATURES;

@@ -4,6 +4,8 @@ import {
   findFinalActs,
   hasFeature,
   lacksMinimum,
+  hasFixedShards,
+  mayHold,
   patchLabels,
   protectionProblem,
   resourceKey,
@@ -238,12 +240,18 @@ export function changeChecker(state: ResourceState): (change: ResourceChange) =>
   // Accepted rules are remembered, since many resources have the same rules and each check reads every
   // broker.
   let accepted: Set<string> | undefined;
+  let fixed: readonly Broker[] | undefined;
   return (change) => {
     const key = keyOfChange(change);
     if (change.action === 'delete') return protectionRefusal(change.before, 'delete');
     const { before, after } = change;
     if (before !== null && after.shards < before.shards)
       return invalid(`${key} has ${before.shards} shards: the number can only grow`);
+    if (before !== null && after.shards > before.shards && hasFeature(state, 'fixedShards')) {
+      fixed ??= [...brokers.values()].filter((row) => row.lifecycle !== 'left' && hasFixedShards(row));
+      const refusal = growthRefusal(before, after, fixed);
+      if (refusal !== null) return refusal;
+    }
     if (before !== null && after.durable !== before.durable)
       return invalid(
         `${key} has durable: ${before.durable}, which cannot change: delete it and create it again`,
@@ -270,6 +278,19 @@ export function changeChecker(state: ResourceState): (change: ResourceChange) =>
     if (idle !== null) return invalid(`${key}: ${idle}`);
     (accepted ??= new Set()).add(rules);
     return null;
+  };
+}
+
+/** Refuses more shards if one of these brokers, which cannot move data between shards, may have copies of the resource. */
+function growthRefusal(before: Resource, after: Resource, fixed: readonly Broker[]): Refusal | null {
+  const [id] = fixed
+    .flatMap((broker) => (mayHold(broker, before) || mayHold(broker, after) ? broker.id : []))
+    .sort(compareStrings);
+  if (id === undefined) return null;
+  const why = `broker ${id} cannot move data between shards, so the keys that change their shard would be hidden`;
+  return {
+    code: 'refused',
+    message: `${resourceKey(before)} cannot get more shards: ${why}. Create a larger resource, and copy the data`,
   };
 }
 

@@ -1,12 +1,13 @@
 import type { Broker } from './broker.ts';
 import type { Policy } from '../policy.ts';
 
-/** The labels in which a worker states its traits. A node ignores a label that it does not know. */
+/** The labels in which a worker or a broker states its traits. A node ignores a label that it does not know. */
 const LABELS = {
   release: 'evenkeel/release',
   handOverMs: 'evenkeel/hand-over-ms',
   prepareMs: 'evenkeel/prepare-ms',
   hopKey: 'evenkeel/hop-key',
+  fixedShards: 'evenkeel/fixed-shards',
 } as const;
 
 /** The longest time that a worker may take to prepare, to finish its requests, or to save, ms. */
@@ -14,7 +15,7 @@ export const MAX_TRAIT_MS = 60_000;
 /** A fence waits for a worker's `handOverMs` plus this time, so that the worker's report can arrive, ms. */
 const REPORT_MS = 2_000;
 
-/** What a worker says about its software. */
+/** What a worker or a broker says about its software. */
 export interface Traits {
   /** The version of the service that the worker runs. Versions are only compared for equality. */
   readonly release?: string | undefined;
@@ -24,6 +25,8 @@ export interface Traits {
   readonly prepareMs?: number | undefined;
   /** The public key with which other workers check the requests that this one passes on. */
   readonly hopKey?: string | undefined;
+  /** Set if the broker cannot move data between shards, so that its resources must not get more. */
+  readonly fixedShards?: true | undefined;
 }
 
 type Labelled = Pick<Broker, 'labels'> | undefined;
@@ -43,6 +46,11 @@ export function releaseOf(worker: Labelled): string {
 
 export function hopKeyOf(worker: Labelled): string | undefined {
   return worker?.labels?.[LABELS.hopKey];
+}
+
+/** Whether the broker's resources must not get more shards. An operator's labels cannot take back what it has registered. */
+export function hasFixedShards({ labels, registered }: Pick<Broker, 'labels' | 'registered'>): boolean {
+  return [labels, registered?.labels].some((each) => each?.[LABELS.fixedShards] === 'true');
 }
 
 /** How long a hand-over to this broker waits for it to prepare, ms; 0 if it does not prepare. */

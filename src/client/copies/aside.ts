@@ -3,8 +3,6 @@ import type { Clock } from '../../platform/clock.ts';
 import { MAX_KEPT_SHARDS, type KeptMessage } from '../../protocol/index.ts';
 import type { Files } from './files.ts';
 
-/** How long a dropped copy stays, unless it is kept for an operator, ms. */
-const KEEP_DROPPED_MS = 24 * 3_600_000;
 const NAME = /^(?<copy>(?<shard>(?:[^%]|%[2-7][\dA-F])+)@\d+)\.(?<atMs>\d+)\.(?<end>\d+)(?<kept>\.kept)?$/;
 
 interface AsideCopy {
@@ -73,11 +71,11 @@ export class Aside {
     await this.read();
   }
 
-  async deleteOld(): Promise<void> {
+  /** Deletes the copies that were set aside at least `keepMs` ago, except those that are kept for an operator. */
+  async deleteOld(keepMs: number): Promise<void> {
     await this.read();
     for (const { name, atMs, isKept } of this.#copies)
-      if (!isKept && this.#clock.wallNow() - atMs >= KEEP_DROPPED_MS)
-        await this.#files.remove(join(this.#path, name));
+      if (!isKept && this.#clock.wallNow() - atMs >= keepMs) await this.#files.remove(join(this.#path, name));
   }
 
   #newest(copy: string): AsideCopy | undefined {

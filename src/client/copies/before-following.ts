@@ -9,8 +9,8 @@ import type { CopyDirectory, Entry } from './directory.ts';
 
 const WHY = {
   kept: 'the shard went on without writes of this copy: it is set aside until an operator deletes it',
-  inDoubt: 'the leader may lack writes of this copy: it is set aside for a day',
-  dropped: 'the copy is set aside for a day',
+  inDoubt: 'the leader may lack writes of this copy: it is set aside, and deleted after keepDroppedMs',
+  dropped: 'the copy is set aside, and deleted after keepDroppedMs',
 };
 export type AsideReason = keyof typeof WHY;
 

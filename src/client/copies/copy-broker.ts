@@ -1,5 +1,4 @@
 import type { BrokerSettings } from '../../../placement/model/broker/broker.ts';
-import { traitLabels } from '../../../placement/model/broker/traits.ts';
 import { addressOf } from '../../../placement/model/shard/copy-facts.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { Random } from '../../platform/random.ts';
@@ -28,10 +27,10 @@ import type { Copy, CopyWork, ShardRef } from './copy.ts';
 import { NO_POSITION, type CopyDirectory, type Entry } from './directory.ts';
 import type { LedCopy } from './led-copy.ts';
 import { ManagedCopy, type CopyHost } from './managed-copy.ts';
-import type { CopiesOptions } from './options.ts';
+import { labelsOf, type CopiesOptions } from './options.ts';
 import { rowOf } from './roles.ts';
 
-const DEFAULT_LIMITS = { answerMs: 5_000, roleMs: 30_000, handOverMs: 5_000 };
+const DEFAULT_LIMITS = { answerMs: 5_000, roleMs: 30_000, handOverMs: 5_000, keepDroppedMs: 24 * 3_600_000 };
 /** Calls that have waited this long count as stalled, ms. */
 const STALLED_MS = 2_000;
 const LOADED_POLL_MS = 100;
@@ -54,6 +53,7 @@ export class CopyBroker<C extends Copy> {
   readonly #copies = new Map<string, ManagedCopy<C>>();
   readonly #addresses: SendQueue;
   readonly #leaseEnd: ResettableTimer;
+  readonly #keepDroppedMs: number;
   #hadLease = false;
   /** Whether an update came while the view was too old to act on. */
   #hasMissed = true;
@@ -76,6 +76,7 @@ export class CopyBroker<C extends Copy> {
     const { clock } = connecting;
     this.#id = id;
     this.#around = around;
+    this.#keepDroppedMs = options.keepDroppedMs ?? DEFAULT_LIMITS.keepDroppedMs;
     this.member = new Member(
       {
         id,
@@ -85,7 +86,7 @@ export class CopyBroker<C extends Copy> {
         log,
         addresses: options.addresses ?? {},
         settings: options as Partial<BrokerSettings>,
-        labels: { ...options.labels, ...traitLabels({ handOverMs: options.handOverMs }) },
+        labels: labelsOf(options),
         store: { identity: directory.identity, seen: directory.seen, records: directory },
         onLease: joining.onLease,
         onTrouble: joining.onTrouble,
@@ -276,7 +277,7 @@ export class CopyBroker<C extends Copy> {
     if (this.#client.isViewCurrent) directory.known = knownIn(this.#client.view);
     try {
       this.#freeBytes = await directory.freeBytes();
-      await directory.aside.deleteOld();
+      await directory.aside.deleteOld(this.#keepDroppedMs);
       await Promise.all([directory.save(), directory.seen.flush()]);
       this.#upkeepError = '';
     } catch (error) {

@@ -1,8 +1,9 @@
-import { MAX_TRAIT_MS } from '../../../placement/model/broker/traits.ts';
+import { MAX_TRAIT_MS, traitLabels } from '../../../placement/model/broker/traits.ts';
 import type { Random } from '../../platform/random.ts';
 import { BROKER_RULES } from '../connecting/broker-rules.ts';
 import type { ConnectionOptions } from '../connecting/connection-options.ts';
 import {
+  FLAG,
   FUNCTION,
   OBJECT,
   required,
@@ -40,6 +41,10 @@ export interface CopiesOptions<C extends Copy> extends ConnectionOptions {
   readonly roleMs?: number | undefined;
   /** How long a hand-over waits for the work of `run`, ms; 5,000 by default, at most 60,000. Longer calls end with `outcome_unknown`. */
   readonly handOverMs?: number | undefined;
+  /** With `true`, the default, the cluster refuses more shards for this broker's resources, since nothing would move their keys' data. */
+  readonly fixedShards?: boolean | undefined;
+  /** How long a copy that is set aside stays on the disk, unless it is kept for an operator, ms; a day by default. */
+  readonly keepDroppedMs?: number | undefined;
   /** With `true`, the shards of a crashed broker need not wait for its lease. Set it only if all reads and writes pass through `run`. */
   readonly reportDeath?: boolean | undefined;
   /** How long joining may take, ms; 10,000 by default. */
@@ -60,5 +65,16 @@ export const COPIES_RULES: Rules<CopiesOptions<Copy>> = {
   answerMs: wholeNumber(100, 600_000),
   roleMs: wholeNumber(100, 3_600_000),
   handOverMs: wholeNumber(0, MAX_TRAIT_MS),
+  fixedShards: FLAG,
+  keepDroppedMs: wholeNumber(0),
   log: withMethods('info', 'warn'),
 };
+
+/** Returns the labels to register with: the program's own, and those that tell the cluster of its options. */
+export function labelsOf({
+  labels,
+  handOverMs,
+  fixedShards = true,
+}: CopiesOptions<Copy>): Record<string, string> {
+  return { ...labels, ...traitLabels({ handOverMs, fixedShards: fixedShards || undefined }) };
+}

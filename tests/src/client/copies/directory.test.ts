@@ -77,7 +77,7 @@ it('deletes a dropped copy after a day, and neither a kept one nor what it does 
   mkdirSync(foreign);
   const exist = async (atMs: number) => {
     nowMs = atMs;
-    await directory.aside.deleteOld();
+    await directory.aside.deleteOld(24 * 3_600_000);
     return [dropped, kept, foreign].map((each) => existsSync(each));
   };
   expect([await exist(DAY_MS - 1), await exist(DAY_MS)]).toEqual([
