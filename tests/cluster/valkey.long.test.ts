@@ -13,11 +13,11 @@ beforeEach((context) => {
   needs(context, 'setpriv');
 });
 
-async function start(ids: readonly string[]): Promise<ValkeyHosts> {
+async function start(ids: readonly string[], how = {}): Promise<ValkeyHosts> {
   const hosts = await ValkeyHosts.start();
   onTestFinished(() => hosts.stop());
   await hosts.cli('placement policy settle=1s');
-  await hosts.join(ids);
+  await hosts.join(ids, how);
   return hosts;
 }
 
@@ -98,6 +98,50 @@ it('loses and doubles no acknowledged write, whatever happens to the hosts', asy
     for (const id of ids) hosts.startAgent(id);
     await traffic.flows();
   });
+  console.log([SERVER, ...figures].join('\n'));
+});
+
+it('loses no acknowledged write, and goes on, if links between the hosts are cut', async () => {
+  const hosts = await start(['h1', 'h2', 'h3'], { throughRelays: true });
+  await hosts.create('kv', 1);
+  const traffic = new Traffic(hosts, 'kv', 1);
+  onTestFinished(() => traffic.stop());
+  const row = async () => (await hosts.shards())[0]!;
+  const { leader, replicas } = await row();
+  const followers = replicas.filter((id) => id !== leader);
+  const figures: string[] = [];
+
+  /** Cuts the leader from these hosts until the row shows a reaction. Valkey itself would give a link up only after 60 s. */
+  async function cut(name: string, others: readonly string[], hasReacted: () => Promise<boolean>) {
+    await traffic.flows();
+    traffic.takeFigures();
+    for (const other of others) hosts.links.cut(leader, other);
+    await until(`a reaction to ${name}`, hasReacted, 45_000);
+    await traffic.flows();
+    await sleep(5_000);
+    await traffic.flows();
+    const outcome = { pauseMs: traffic.longestPauseMs, leader: (await row()).leader };
+    figures.push(`${name}: ${traffic.takeFigures()}`);
+    hosts.links.heal();
+    await hosts.settled(name);
+    expect(await traffic.faults(), name).toEqual([]);
+    return outcome;
+  }
+
+  const one = await cut(
+    'a silent follower',
+    followers.slice(0, 1),
+    async () => (await row()).inSync.length === 2,
+  );
+  expect(one.leader).toBe(leader);
+  expect(one.pauseMs).toBeLessThan(5_000);
+  const both = await cut(
+    'a leader cut from both followers',
+    followers,
+    async () => (await row()).leader !== leader,
+  );
+  expect(followers).toContain(both.leader);
+  expect(both.pauseMs).toBeLessThan(30_000);
   console.log([SERVER, ...figures].join('\n'));
 });
 

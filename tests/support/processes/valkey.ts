@@ -6,6 +6,7 @@ import { Valkey } from 'iovalkey';
 import { AdminClient, connectRouter, shardOf, type Router } from '../../../src/client/index.ts';
 import { Cluster, Process, until } from './cluster.ts';
 import { findProgram } from './installed.ts';
+import { ValkeyLinks } from './valkey-links.ts';
 
 export const EXAMPLE = join(import.meta.dirname, '../../../examples/valkey');
 export const SERVER =
@@ -14,11 +15,14 @@ export const WITH_TSX = { NODE_OPTIONS: '--import tsx' };
 const SECRET = 'for the test';
 /** The servers of `h1` listen from 9,320, and so on. That is below `freePorts`, and only one test file uses these ports. */
 const PORTS = { first: 9_300, perHost: 20 };
+const firstPortOf = (id: string): number => PORTS.first + PORTS.perHost * Number(id.slice(1));
 
 /** Three nodes, and agents of the Valkey example. */
 export class ValkeyHosts {
   readonly cluster: Cluster;
   readonly router: Router;
+  /** The links between the hosts that have joined with `throughRelays`. */
+  readonly links = new ValkeyLinks();
   readonly #admin: AdminClient;
   readonly #agents = new Map<string, Process>();
   readonly #connections: Valkey[] = [];
@@ -36,15 +40,20 @@ export class ValkeyHosts {
   }
 
   /** Starts the first agents, and waits until they have registered. */
-  async join(ids: readonly string[]): Promise<void> {
-    for (const id of ids) this.startAgent(id);
+  async join(ids: readonly string[], { throughRelays = false } = {}): Promise<void> {
+    const { directory } = this.cluster;
+    for (const id of ids)
+      this.startAgent(
+        id,
+        throughRelays ? await this.links.add(id, firstPortOf(id), SERVER ?? '', directory) : {},
+      );
     await this.#until(
       'the agents',
       async () => (await this.#admin.call('broker.list')).items.length === ids.length,
     );
   }
 
-  startAgent(id: string): void {
+  startAgent(id: string, more = {}): void {
     const env = {
       ...WITH_TSX,
       EVENKEEL_ENDPOINTS: this.cluster.endpoints,
@@ -53,7 +62,8 @@ export class ValkeyHosts {
       EVENKEEL_DATA_DIR: join(this.cluster.directory, id),
       VALKEY_SERVER: SERVER ?? '',
       VALKEY_SECRET: SECRET,
-      VALKEY_PORT: String(PORTS.first + PORTS.perHost * Number(id.slice(1))),
+      VALKEY_PORT: String(firstPortOf(id)),
+      ...more,
     };
     const agent = new Process([], env, join(EXAMPLE, 'agent.ts'));
     this.#agents.set(id, agent);
@@ -152,6 +162,7 @@ export class ValkeyHosts {
 
   async stop(): Promise<void> {
     for (const connection of this.#connections) connection.disconnect();
+    this.links.close();
     this.router.close();
     this.#admin.close();
     await this.cluster.stop();
@@ -215,6 +226,11 @@ export class Traffic {
         if (stored[length - 1] !== value) faults.push(`${value} is lost from ${key}`);
     }
     return faults;
+  }
+
+  /** The longest time between two acknowledgements of one shard since the last `takeFigures`, ms. */
+  get longestPauseMs(): number {
+    return this.#figures.pauseMs;
   }
 
   /** Describes the traffic since the last call. */
