@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { MAX_KEPT_COUNTER } from '../../../../src/command/index.ts';
 import type { StateView } from '../../../../src/state/index.ts';
 import { watchedAssignment, watchedChange } from '../../../../src/wire/broker/rows.ts';
 import { assignment, assignmentRow } from '../../../support/rows.ts';
@@ -19,4 +20,14 @@ it('a broker sees a renamed shard by its id, with its name and the settings of i
 it('a broker does not take the row of a deleted resource for one of the resource that has its name now', () => {
   const shown = watchedAssignment(assignmentRow('stream:new/0', ['b1']), STATE);
   expect(shown).toEqual({ ...assignment('stream:new/0', ['b1']), resourceRevision: null });
+});
+
+it('a broker sees where its leader has resumed only in that epoch, and only if the end is known', () => {
+  const seen = (epoch: number, end: number) =>
+    watchedAssignment({ ...RENAMED, epoch, resumed: { epoch: 7, lastEpoch: 3, end } }, STATE).resumedAt;
+  expect([seen(7, 40), seen(8, 40), seen(7, MAX_KEPT_COUNTER)]).toEqual([
+    { lastEpoch: 3, end: 40 },
+    undefined,
+    undefined,
+  ]);
 });
