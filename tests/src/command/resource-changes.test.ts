@@ -273,10 +273,10 @@ it('a cluster may have exactly the most resources, and one that is deleted makes
 it('a broker with fixed shards refuses more only from cluster version 10, which every member applies alike', () => {
   const h = start();
   h.register('b3', { labels: { 'evenkeel/fixed-shards': 'true' } });
-  const { brokers, resources, shardCount } = h.state;
+  const { brokers, resources } = h.state;
   const more = alter('a', { shards: 3 }) as ResourceCommand;
   const at = (clusterVersion: number) =>
-    drained(resourceChanges({ brokers, resources, shardCount, clusterVersion }, more));
+    drained(resourceChanges({ brokers, resources, shardCount: 11, clusterVersion }, more));
   expect(at(9)).toMatchObject([{ after: { shards: 3 } }]);
   expect(at(10)).toMatchObject({ code: 'refused' });
 });
