@@ -1260,4 +1260,32 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
       },
     ],
   },
+  {
+    name: 'returned-follower-is-witness',
+    fault: 'a follower that was itself cut off a moment ago is a witness against its leader',
+    target: 'server',
+    seeds: 100,
+    only: 'threeCopies',
+    edits: [
+      {
+        file: 'src/control/outages/witnesses.ts',
+        find: 'liveness.steadyForMs(row) >= SILENT_BEATS * liveness.heartbeatMs',
+        replace: 'liveness.steadyForMs(row) >= 0',
+      },
+    ],
+  },
+  {
+    name: 'complete-copy-forgotten',
+    fault: 'the cluster forgets a copy that left the in-sync set with every acknowledged record',
+    target: 'server',
+    seeds: 100,
+    only: 'threeCopies',
+    edits: [
+      {
+        file: 'placement/model/shard/lapsed.ts',
+        find: 'inSync.length < minInSync ?',
+        replace: 'inSync.length < minInSync - 1 ?',
+      },
+    ],
+  },
 ];

@@ -70,12 +70,11 @@ async function bootNode(context: BootContext): Promise<Member> {
   const { node, raft } = running;
   checkRows(node, process.world, context.copyChecks);
   const { replicationFactor, minInSync } = context;
-  const copies = { replicationFactor, ...(minInSync > 1 && { minInSync }) };
   return new ServerMember({
     node,
     raft,
     clock: process.clock,
-    copies,
+    copies: { replicationFactor, minInSync },
     metricsText: () => running.metricsText!(),
   });
 }
