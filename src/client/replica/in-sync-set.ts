@@ -41,11 +41,12 @@ export interface SetReport {
 }
 
 /**
- * Returns the report by which a leader gives way to a copy in sync that is ahead of it. Usually it lacks only records that
- * nobody has acknowledged, so it stays lapsed, and can be the witness of its successor.
+ * Returns the report by which a leader gives way to a copy in sync that is ahead of it. It stays lapsed, so that it can be the
+ * witness of its successor. It may lack acknowledged records, so it is forgotten where it would become eligible.
  */
-export function givingWay({ leader, inSync, lapsed = [] }: WatchedAssignment): SetReport {
-  return { inSync: inSync.filter((id) => id !== leader), lapsed: [...lapsed, leader] };
+export function givingWay({ leader, inSync, lapsed = [], minInSync = 1 }: WatchedAssignment): SetReport {
+  const others = inSync.filter((id) => id !== leader);
+  return { inSync: others, lapsed: others.length < minInSync ? lapsed : [...lapsed, leader] };
 }
 
 /** What only a layer knows about its copies. */

@@ -331,6 +331,18 @@ describe('the leader of a shard', () => {
     const records = (epoch: number, ...texts: string[]) =>
       texts.map((text) => ({ epoch, payload: payload(text) }));
 
+    it.each([
+      [1, true],
+      [2, false],
+    ])(
+      'vouches for its own copy only if that cannot become eligible: minInSync %i',
+      async (minInSync, vouches) => {
+        const led = lead({ ...ROW, state: 'assigning', minInSync });
+        led.follow({ broker: 'b2', incarnation: 1, end: 3, lastEpoch: 4, send });
+        expect(led.change()?.lapsed?.includes('b1')).toBe(vouches);
+      },
+    );
+
     it('serves nothing, truncates no in-sync copy and reports itself out of sync', async () => {
       await w.outcome(log.append(records(4, 'a')));
       const led = lead({ ...ROW, state: 'assigning' });
