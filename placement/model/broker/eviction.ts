@@ -91,7 +91,7 @@ export class EvictionCost {
   /** Why the eviction is refused unless it is forced, or `null` if the eviction endangers no shard. */
   get refusal(): string | null {
     if (this.#isUnreachable && this.#lastCopies.length > 0)
-      return `${strandedText(this.#broker, named(this.#lastCopies))}. A drain hands over each shard that has another complete copy; "force" evicts it anyway`;
+      return `${strandedText(this.#broker, named(this.#lastCopies))}. A drain hands over each shard whose leader knows of a complete copy; "force" evicts it anyway`;
     return this.text && `${this.text}. Drain it instead, or evict it and give "force"`;
   }
 
