@@ -4,6 +4,8 @@ import {
   COMMITTED_ROW_BYTES,
   endedModeProblem,
   MAX_KEPT_COUNTER,
+  fixedBrokers,
+  growthRefusal,
   protectionRefusal,
   SHARD_BYTES,
   stopsProblem,
@@ -92,7 +94,7 @@ export function* importCommit(state: ClusterState, command: CommandOf<'importCom
   // The stops are cleared together. Ending them one by one would record their ends in the order of a map.
   if (state.stops.length > 0) state.setStops([]);
   if (recovers !== undefined) state.noteOrigin({ recovers });
-  yield* clear(state, kept);
+  yield* clear(state, kept, rows);
   putBrokers(state, rows, times);
   yield* putResources(state, rows);
   yield* putAssignments(state, rows, { times, kept, isRecovery: recovers !== undefined });
@@ -138,10 +140,12 @@ function recoveryProblem(kept: ReadonlySet<string>, { assignments }: Rows): Outc
 /**
  * Deletes all resources but the `kept` ones. If any are kept, the brokers stay too, and keep their leases.
  */
-function* clear(state: ClusterState, kept: ReadonlySet<string>): Sliced<void> {
+function* clear(state: ClusterState, kept: ReadonlySet<string>, { resources }: Rows): Sliced<void> {
+  const minimums = new Map(resources.map((row) => [resourceKey(row), row.minInSync]));
   for (const row of state.assignments.list()) {
-    // The row of a kept shard is written again, which tells its brokers the file's `minInSync`. That may be lower.
-    if (kept.has(splitShard(row.shard).resource)) tellMinInSync(state, withAim(row, undefined), true);
+    // The row of a kept shard is written again, which tells its brokers the file's `minInSync`.
+    const { resource } = splitShard(row.shard);
+    if (kept.has(resource)) tellMinInSync(state, withAim(row, undefined), minimums.get(resource));
     else state.deleteAssignment(row.shard);
     yield;
   }
@@ -291,6 +295,11 @@ function keptProblem(state: ClusterState, kept: ReadonlySet<string>, file: Clust
       `the import would delete records of ${firstOf(lost, MAX_LISTED)}: the file must have each with the same name, id and durability, ` +
         'and no fewer shards. Export again, delete them first, or give --discard-records to delete all records',
     );
+  }
+  const fixed = fixedBrokers(state);
+  for (const key of [...kept].sort(compareStrings)) {
+    const refusal = growthRefusal(state.resources.get(key)!, given.get(key)!, fixed);
+    if (refusal !== null) return refuse(refusal.code, refusal.message);
   }
   const brokers = state.brokers.size + file.brokers.filter(({ id }) => !state.brokers.has(id)).length;
   if (brokers <= MAX_BROKERS) return null;

@@ -126,10 +126,10 @@ export function newCreatedRevision(state: ClusterState): number {
  * its rows.
  */
 function* resend(state: ClusterState, resource: ResourceRow, after: Resource): Sliced<void> {
-  const raise = (after.minInSync ?? 1) - (resource.minInSync ?? 1);
+  const isNew = (after.minInSync ?? 1) !== (resource.minInSync ?? 1);
   for (let number = 0; number < resource.shards; number++) {
     const row = state.assignments.get(shardKey(resource, number));
-    if (row !== undefined && raise !== 0) tellMinInSync(state, row, raise < 0);
+    if (row !== undefined && isNew) tellMinInSync(state, row, after.minInSync);
     else if (row !== undefined) state.putAssignment(row);
     yield;
   }

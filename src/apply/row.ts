@@ -48,12 +48,12 @@ export function notingLapses<Row extends Assignment>(
 
 /**
  * Writes a row again, so that its brokers learn of a new `minInSync`. The new generation refuses the reports of a leader that
- * goes by the old minimum. Under a lower one, that leader may acknowledge at once, so no copy stays eligible.
+ * goes by the old minimum. If the set reaches the new one, that leader may acknowledge at once, so no copy stays eligible.
  */
-export function tellMinInSync(state: ClusterState, row: AssignmentRow, isLower: boolean): void {
+export function tellMinInSync(state: ClusterState, row: AssignmentRow, minInSync = 1): void {
   if (!hasFeature(state, 'lapsedCopies')) return state.putAssignment(row);
   const { eligible: _eligible, ...plain } = row;
-  state.putAssignment(changed(isLower ? plain : row, {}, { opensEpoch: false }));
+  state.putAssignment(changed(row.inSync.length < minInSync ? row : plain, {}, { opensEpoch: false }));
 }
 
 /**

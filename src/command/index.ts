@@ -10,6 +10,7 @@ export { UnknownCommand } from './read-command.ts';
 export { requirementOf, versionRefusal } from './requirement.ts';
 export { parseRequestId } from './proposal.ts';
 export { countChanges, keyOfChange, protectionRefusal, type ResourceChange } from './resource-changes.ts';
+export { fixedBrokers, growthRefusal } from './resource-changes.ts';
 export { namedResource, resourceChanges, type ResourceCommand } from './resource-changes.ts';
 export { selectorProblem, selects } from './selector.ts';
 export type { Requirement } from './since.ts';

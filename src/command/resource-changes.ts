@@ -247,9 +247,8 @@ export function changeChecker(state: ResourceState): (change: ResourceChange) =>
     const { before, after } = change;
     if (before !== null && after.shards < before.shards)
       return invalid(`${key} has ${before.shards} shards: the number can only grow`);
-    if (before !== null && after.shards > before.shards && hasFeature(state, 'fixedShards')) {
-      fixed ??= [...brokers.values()].filter((row) => row.lifecycle !== 'left' && hasFixedShards(row));
-      const refusal = growthRefusal(before, after, fixed);
+    if (before !== null && after.shards > before.shards) {
+      const refusal = growthRefusal(before, after, (fixed ??= fixedBrokers(state)));
       if (refusal !== null) return refusal;
     }
     if (before !== null && after.durable !== before.durable)
@@ -281,8 +280,15 @@ export function changeChecker(state: ResourceState): (change: ResourceChange) =>
   };
 }
 
-/** Refuses more shards if one of these brokers, which cannot move data between shards, may have copies of the resource. */
-function growthRefusal(before: Resource, after: Resource, fixed: readonly Broker[]): Refusal | null {
+/** Returns the brokers that cannot move data between shards. */
+export function fixedBrokers(state: ResourceState): Broker[] {
+  if (!hasFeature(state, 'fixedShards')) return [];
+  return [...state.brokers.values()].filter((row) => row.lifecycle !== 'left' && hasFixedShards(row));
+}
+
+/** Refuses more shards if one of the `fixedBrokers` may have copies of the resource. */
+export function growthRefusal(before: Resource, after: Resource, fixed: readonly Broker[]): Refusal | null {
+  if (after.shards <= before.shards) return null;
   const [id] = fixed
     .flatMap((broker) => (mayHold(broker, before) || mayHold(broker, after) ? broker.id : []))
     .sort(compareStrings);

@@ -85,11 +85,13 @@ describe('a change of minInSync', () => {
     expect(h.report('b1', [{ generation, inSync: ['b1', 'b2'], lapsed: ['b3'] }])).toEqual(['stale']);
   });
 
-  it('keeps the eligible copies if it raises the minimum, and forgets them if it lowers it', () => {
+  it('forgets the eligible copies only if the leader may then acknowledge', () => {
     report(['b1']);
     setMinimum(3);
     expect(lists().eligible).toEqual(['b2', 'b3']);
     setMinimum(2);
+    expect(lists().eligible).toEqual(['b2', 'b3']);
+    setMinimum(1);
     expect(lists()).toEqual({ lapsed: ['b2', 'b3'], eligible: undefined });
   });
 });

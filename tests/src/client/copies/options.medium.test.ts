@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { runCli } from '../../../support/worlds/cli.ts';
 import { EngineWorld } from '../../../support/worlds/engine-world.ts';
 
 const ONE = { shards: 2, replicationFactor: 1 };
@@ -20,6 +21,20 @@ describe('more shards', () => {
     }
     await world.call('resource.alter', { name: 'kv', shards: 2, labels: { team: 'web' } });
     expect(world.state.resources.get('stream:kv')).toMatchObject({ shards: 2, labels: { team: 'web' } });
+  });
+
+  it('are refused in an import that keeps the records', async () => {
+    const world = await EngineWorld.open(['h1'], ONE);
+    await world.advance(1_000);
+    const { clock, net, endpoints } = world.connection(world.process('operator'));
+    const options = { env: { EVENKEEL_ENDPOINTS: endpoints.join() }, environment: { net, clock } };
+    const file = JSON.parse((await world.outcome(runCli(['export'], options))).out);
+    file.resources[0].shards = 3;
+    const files = { 'c.json': JSON.stringify(file) };
+    const { note } = await world.outcome(
+      runCli(['import', '-f', 'c.json', '--overwrite', '--yes'], { ...options, files }),
+    );
+    expect(note).toContain('stream:kv cannot get more shards');
   });
 
   it('are refused while the broker is down, and if an operator has replaced its labels', async () => {
