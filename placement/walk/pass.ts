@@ -151,10 +151,11 @@ export class Pass {
 
   /**
    * Whether the copy on this broker may be dropped. For a durable shard, another in-sync copy that has not failed
-   * must be on a broker that was heard.
+   * must be on a broker that was heard. An eligible copy also stays while only one other has every acknowledged record.
    */
   mayDrop(row: Assignment, id: string): boolean {
     if (!this.cluster.resourceOf(row.shard).durable) return true;
+    if (row.inSync.length === 1 && row.eligible?.length === 1 && row.eligible[0] === id) return false;
     return soundCopies(row).some((other) => other !== id && this.isHeard(other));
   }
 

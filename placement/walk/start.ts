@@ -9,6 +9,7 @@ import {
   type Hold,
   type WaitReason,
   type Why,
+  isComplete,
 } from '../model/index.ts';
 import { OpenRings, resolveFull } from './full.ts';
 import { whyCutOff } from './links.ts';
@@ -176,7 +177,7 @@ function obstacleToDrop(pass: Pass, { row, drops }: QueuedMove, hold: Hold | nul
   const behind = row.aim?.replicas.find((id) => row.replicas.includes(id) && !row.inSync.includes(id));
   // A copy on a broker that is not live is kept only if appends would stop without it.
   const isOfUse = pass.isLive(surplus) || (minInSync > 1 && row.inSync.length <= minInSync);
-  if (durable && behind !== undefined && isOfUse && row.inSync.includes(surplus)) {
+  if (durable && behind !== undefined && isOfUse && isComplete(row, surplus)) {
     pass.wait(row, 'out_of_sync', `the surplus copy on ${drops} stays while ${behind} is not in sync`);
     return 'out_of_sync';
   }

@@ -2,6 +2,7 @@ import type { Aim, Assignment, MoveRole, Reason } from './assignment.ts';
 import { isLive, isServing, zoneOf, zonesOf, type Broker } from '../broker/broker.ts';
 import { mayHold, type Ruled } from '../resource/constraints.ts';
 import { whyLeadsNothing } from '../broker/eligibility.ts';
+import { isComplete } from './lapsed.ts';
 
 /** One of the moves that lie between a row and its aim. */
 export interface Leg {
@@ -52,11 +53,11 @@ export function afterMove({ leader, replicas, move }: Assignment): Omit<Aim, 're
 
 /**
  * Ranks a copy by how readily its shard gives it up: 0 for a lost copy, 1 for a copy on a broker that it must
- * leave, 2 for a copy out of sync, and 3 for a healthy copy.
+ * leave, 2 for a copy that may lack records, and 3 for a healthy copy.
  */
 export function rankCopyHealth(row: Assignment, id: string, brokers: BrokerTable, rules: Ruled): number {
   if (whyLeaves(brokers.get(id), rules) !== null) return isServing(brokers.get(id)) ? 1 : 0;
-  return row.inSync.includes(id) ? 3 : 2;
+  return isComplete(row, id) ? 3 : 2;
 }
 
 /**

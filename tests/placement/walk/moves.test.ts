@@ -21,6 +21,7 @@ const JOIN: Move = { ...MOVE, role: 'follower', from: 'b2', drops: 'b2', step: '
 function pass(options: {
   move: Move;
   inSync?: string[];
+  eligible?: string[];
   state?: Assignment['state'];
   rows?: Broker[];
   report?: Partial<ShardReport>;
@@ -35,6 +36,7 @@ function pass(options: {
     state: options.state ?? (options.move.step === 'fenced' ? 'draining' : 'active'),
     generation: 7,
     move: options.move,
+    ...(options.eligible && { lapsed: options.eligible, eligible: options.eligible }),
   });
   const report = {
     generation: 7,
@@ -250,6 +252,12 @@ describe('a leader move', () => {
   it('does not cut over to a destination that was not heard within its lease', () => {
     const drained = { move: FENCED, inSync: ['b1', 'b2', 'b3'], report: { drained: true } };
     expect(pass({ ...drained, unheard: ['b3'] }).steps).toEqual([]);
+  });
+
+  it('keeps an eligible copy while only the leader has every record too', () => {
+    const rows = [broker('b1'), broker('b2'), broker('b3', { lifecycle: 'down', downSinceMs: 0 })];
+    const { steps } = pass({ move: MOVE, rows, inSync: ['b1'], eligible: ['b3'] });
+    expect(steps[0]).toMatchObject({ step: 'abandon', drops: null });
   });
 
   it('drops no copy unless another broker that was heard has an in-sync one', () => {
