@@ -7,7 +7,7 @@ const FOR_GOOD_MS = 1e12;
 
 /** One shard with three copies. `blamed` gets every follower that leaves the in-sync set while the first leader leads. */
 async function oneShard(brokers = 3, policy = {}) {
-  const w = await LoadedWorld.start(brokers, { replicationFactor: 3 }, policy);
+  const w = await LoadedWorld.start(brokers, { replicationFactor: 3, minInSync: 1 }, policy);
   const row = () => w.rows[0]!;
   const { leader, replicas } = row();
   const followers = replicas.filter((id) => id !== leader);

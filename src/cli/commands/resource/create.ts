@@ -36,7 +36,7 @@ export function addCreate(noun: CliCommand, environment: CliEnvironment): void {
   withSettings(create)
     .option(
       '--ephemeral',
-      'brokers keep no records of the resource, so any broker may take over a shard; by default only a copy in sync may',
+      'brokers keep no records of the resource, so any broker may take over a shard; by default only a copy with all records may',
     )
     .option(
       '--workers',
