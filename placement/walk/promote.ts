@@ -2,6 +2,7 @@ import { worksOn } from '../model/broker/workers.ts';
 import {
   hasFailed,
   hasWorkerLabel,
+  needsEligible,
   splitShard,
   successorsOf,
   withFailure,
@@ -40,8 +41,7 @@ export function vacancies(pass: Pass): Map<string, Assignment> {
  */
 function mayStillBeServed(pass: Pass, row: Assignment): boolean {
   if (isLeased(pass, row, row.leader)) return true;
-  const needsEligible = row.eligible !== undefined && !row.inSync.some((id) => pass.serves(id));
-  return needsEligible && row.inSync.some((id) => isLeased(pass, row, id));
+  return needsEligible(row, (id) => pass.serves(id)) && row.inSync.some((id) => isLeased(pass, row, id));
 }
 
 /**
@@ -52,6 +52,7 @@ function isFencedByCopies(pass: Pass, row: Assignment): boolean {
   const { cluster, reports } = pass;
   const confirms = (id: string): boolean => reports.confirmsReads?.has(id) === true;
   if (!confirms(row.leader) || cluster.brokers.get(row.leader)?.lifecycle !== 'down') return false;
+  if (needsEligible(row, (id) => pass.serves(id))) return false;
   const heirs = row.inSync.filter((id) => pass.serves(id));
   return cluster.resourceOf(row.shard).durable && heirs.length > 0 && heirs.every(confirms);
 }

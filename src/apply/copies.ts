@@ -5,12 +5,14 @@ import {
   failureOf,
   hasFailed,
   inSyncEvent,
+  mayHaveLostLog,
   MOST_TRIES,
   reopened,
   withCopyAddress,
   withCopyFacts,
   withFailure,
   withoutCopy,
+  type FailedCopy,
 } from '../../placement/model/index.ts';
 import { MAX_DETAIL_CHARS, MAX_PLACED_STATE_BYTES, type CommandOf } from '../command/index.ts';
 import type { AssignmentRow, ClusterState } from '../state/index.ts';
@@ -49,26 +51,34 @@ export function* markCopies(state: ClusterState, command: CommandOf<'markCopies'
   const refusal = notServing(state, command);
   if (refusal !== null) return refusal;
   const { broker } = command;
-  for (const { shard, generation, error } of command.shards) {
+  for (const { shard, generation, error, keepsLog } of command.shards) {
     const row = state.assignments.get(shard);
     // The broker has promised not to serve the shard at the reported generation, and at no other.
     if (row?.generation === generation && row.replicas.includes(broker)) {
       if (error === null) clear(state, row, broker);
-      else mark(state, row, broker, error);
+      else mark(state, row, broker, { error, keepsLog });
     }
     yield;
   }
   return done(null);
 }
 
-function mark(state: ClusterState, row: AssignmentRow, broker: string, error: string): void {
+function mark(
+  state: ClusterState,
+  row: AssignmentRow,
+  broker: string,
+  said: Pick<FailedCopy, 'error' | 'keepsLog'>,
+): void {
   const leaves = canSpare(row, broker, servingIn(state));
   const before = failureOf(row, broker);
-  const own = { broker, atMs: before?.atMs ?? state.timeMs, error: cut(error, MAX_DETAIL_CHARS) };
+  // No later report of the same failure brings a lost log back.
+  const keepsLog = said.keepsLog === true && !mayHaveLostLog(row, broker);
+  const error = cut(said.error, MAX_DETAIL_CHARS);
+  const own = { broker, atMs: before?.atMs ?? state.timeMs, error, ...(keepsLog && { keepsLog }) };
   const others = row.failedCopies?.filter((each) => each !== before) ?? [];
   const marked = withCopyFacts(row, { ...row, failedCopies: [...others, own] });
   // Nothing depends on the text, so a new one needs no generation.
-  if (before !== undefined && !leaves) return state.putAssignment(marked);
+  if (before !== undefined && before.keepsLog === own.keepsLog && !leaves) return state.putAssignment(marked);
   const change = leaves ? withoutCopy(row, broker) : {};
   state.noteEvent(inSyncEvent(row, change.inSync ?? row.inSync));
   rewrite(

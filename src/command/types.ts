@@ -330,7 +330,15 @@ const SINGLE_COMMANDS = {
     incarnation: counter,
     shards: {
       type: 'list',
-      of: { type: 'record', of: { shard, generation: counter, error: { ...text, nullable: true } } },
+      of: {
+        type: 'record',
+        of: {
+          shard,
+          generation: counter,
+          error: { ...text, nullable: true },
+          keepsLog: { ...flag, optional: true, since: versionOf('lapsedCopies') },
+        },
+      },
     },
   }),
   setPolicy: { expectedRevision, patch: { type: 'record', of: patchOf(policyFields) } },

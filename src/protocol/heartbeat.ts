@@ -75,6 +75,8 @@ const copyState = message({
   done: optional(integer),
   /** The first line of the error of a failed copy. */
   error: optional(remark),
+  /** Set if a failed copy still has its log, for all that the broker knows. It can then stay lapsed and eligible. */
+  keepsLog: flag,
 });
 /** A copy of the sender that loads, copies or has failed. Every heartbeat repeats it. */
 export interface CopyStateMessage extends z.output<typeof copyState> {}

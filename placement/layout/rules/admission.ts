@@ -4,7 +4,7 @@
 import {
   computeArrivals,
   hasFailed,
-  soundCopies,
+  holdersOf,
   type Arrivals,
   type Resource,
   type PlacementSnapshot,
@@ -226,7 +226,7 @@ function listUnavailable(cluster: LayoutInput, s: number, waits: WaitList): void
   const { brokers } = cluster;
   const row = cluster.shards.rows[s]!;
   const { leader, replicas } = row;
-  const complete = [...soundCopies(row), ...(row.eligible ?? [])];
+  const complete = holdersOf(row);
   const named = (ids: readonly string[]): string =>
     ids.map((id) => `${id} (${brokers.lifecycle(brokers.indexOf(id))})`).join(', ');
   const unheard = complete.filter((id) => brokers.serving[brokers.indexOf(id)] === 1);

@@ -138,6 +138,12 @@ export const failedCopyFields = {
   broker: { ...id, meaning: 'the broker that has the copy' },
   atMs: { type: 'counter', meaning: 'when the copy was marked' },
   error: { type: 'text', meaning: 'the error that its broker reported then' },
+  keepsLog: {
+    type: 'boolean',
+    optional: true,
+    since: versionOf('lapsedCopies'),
+    meaning: 'set if its broker says that the copy still has its log',
+  },
 } as const satisfies FieldTable;
 
 /** A copy that its broker has reported as failed. `atMs` is cluster time. */
@@ -257,7 +263,7 @@ export const assignmentFields = {
     optional: true,
     since: versionOf('failedCopies'),
     meaning:
-      '`broker`, `atMs`, `error`: the copies that their brokers report as failed. Such a copy neither takes the leadership nor joins `inSync`. `export` and `import` drop it',
+      '`broker`, `atMs`, `error`, `keepsLog`: the copies that their brokers report as failed. Such a copy neither takes the leadership nor joins `inSync`, and is lapsed only with `keepsLog`. `export` and `import` drop it',
   },
   lapsed: {
     type: 'list',

@@ -23,14 +23,25 @@ export function soundCopies(row: Marked & Pick<Assignment, 'inSync'>): readonly 
   return row.failedCopies === undefined ? row.inSync : row.inSync.filter((id) => !hasFailed(row, id));
 }
 
+/** Returns the copies that have every acknowledged record and have not failed: those in sync, and then the eligible ones. */
+export function holdersOf(row: Marked & Pick<Assignment, 'inSync' | 'eligible'>): readonly string[] {
+  const sound = soundCopies(row);
+  return row.eligible === undefined ? sound : [...sound, ...row.eligible.filter((id) => !hasFailed(row, id))];
+}
+
+/** Whether the copy has failed, and its broker does not say that it still has its log. */
+export function mayHaveLostLog(row: Marked, broker: string): boolean {
+  const failure = failureOf(row, broker);
+  return failure !== undefined && failure.keepsLog !== true;
+}
+
 /**
  * Whether a failed copy can leave the in-sync set. Unless a sound or eligible copy on a serving broker remains, the failed
  * copy may be the best hope for the acknowledged records. And a leader that has not confirmed may have to compare its log with it.
  */
 export function canSpare(row: Assignment, broker: string, serves: (broker: string) => boolean): boolean {
   if (row.state === 'assigning' && row.leader !== broker) return false;
-  const others = [...soundCopies(row), ...(row.eligible ?? [])].filter((id) => id !== broker);
-  return row.inSync.includes(broker) && others.some(serves);
+  return row.inSync.includes(broker) && holdersOf(row).some((id) => id !== broker && serves(id));
 }
 
 /** Returns the row with these addresses and marks in place of its own. Those of brokers without a copy are left out. */

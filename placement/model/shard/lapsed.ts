@@ -1,8 +1,9 @@
 // What a row remembers of the copies that have left its in-sync set. docs/internals/failover.md has the proof.
 import type { Assignment } from './assignment.ts';
-import { hasFailed, soundCopies } from './copy-facts.ts';
+import { holdersOf, mayHaveLostLog, soundCopies } from './copy-facts.ts';
 
 type Lapses = Pick<Assignment, 'lapsed' | 'eligible'>;
+type Holders = Pick<Assignment, 'inSync' | 'eligible' | 'failedCopies'>;
 
 /**
  * Returns `next` with the lapsed and eligible copies that follow from a change. A copy that leaves the in-sync set has
@@ -18,7 +19,7 @@ export function withLapses<Row extends Assignment>(
 ): Row {
   const { replicas, inSync } = next;
   if (inSync.length === replicas.length) return withoutLapses(next);
-  const isOut = (id: string): boolean => !inSync.includes(id) && !hasFailed(next, id) && keepsLog(id);
+  const isOut = (id: string): boolean => !inSync.includes(id) && !mayHaveLostLog(next, id) && keepsLog(id);
   const lapsed = replicas.filter((id) => isOut(id) && (before.inSync.includes(id) || hasLapsed(before, id)));
   const eligible = inSync.length < minInSync ? lapsed.filter((id) => isComplete(before, id)) : [];
   return {
@@ -45,22 +46,23 @@ export function isComplete(row: Lapses & Pick<Assignment, 'inSync'>, broker: str
 }
 
 /**
- * Returns the copies that may take the shard over. The eligible ones count only while no sound copy in sync is on a
- * serving broker, because a leader that runs does not ask them before it answers a read.
+ * Whether only an eligible copy could take the shard over. Those count only while no sound copy in sync is on a serving
+ * broker, because a leader that runs does not ask them before it answers a read.
  */
+export function needsEligible(row: Holders, serves: (broker: string) => boolean): boolean {
+  return row.eligible !== undefined && !soundCopies(row).some(serves);
+}
+
+/** Returns the copies that may take the shard over. A leader that has left the set may follow itself as an eligible copy. */
 export function successorsOf(
-  row: Pick<Assignment, 'leader' | 'inSync' | 'eligible' | 'failedCopies'>,
+  row: Holders & Pick<Assignment, 'leader'>,
   serves: (broker: string) => boolean,
 ): readonly string[] {
-  const sound = soundCopies(row);
-  const others = sound.filter((id) => id !== row.leader);
-  return row.eligible === undefined || sound.some(serves) ? others : [...others, ...row.eligible];
+  const copies = needsEligible(row, serves) ? holdersOf(row) : soundCopies(row);
+  return copies.filter((id) => id !== row.leader || !row.inSync.includes(id));
 }
 
 /** Returns a serving broker whose copy has every acknowledged record and has not failed, if there is one. */
-export function findHolder(
-  row: Pick<Assignment, 'inSync' | 'eligible' | 'failedCopies'>,
-  serves: (broker: string) => boolean,
-): string | undefined {
-  return soundCopies(row).find(serves) ?? row.eligible?.find(serves);
+export function findHolder(row: Holders, serves: (broker: string) => boolean): string | undefined {
+  return holdersOf(row).find(serves);
 }

@@ -1,6 +1,5 @@
 import { MAX_FAILURES, type Aim, type Assignment } from './assignment.ts';
-import { hasFailed } from './copy-facts.ts';
-import { isComplete } from './lapsed.ts';
+import { hasFailed, holdersOf } from './copy-facts.ts';
 import { isServing, type Broker } from '../broker/broker.ts';
 import type { Policy } from '../policy.ts';
 import type { MoveSlots } from '../layout/slots.ts';
@@ -141,7 +140,7 @@ function illegalChange(
   }
   // Only the shard's leader knows which copies are in sync, so a planned step adds none but an eligible copy that it promotes.
   const isPromoted = (broker: string): boolean =>
-    step.opensEpoch && broker === next.leader && isComplete(current, broker);
+    step.opensEpoch && broker === next.leader && holdersOf(current).includes(broker);
   const raised = next.inSync.find((broker) => !current.inSync.includes(broker) && !isPromoted(broker));
   return raised === undefined ? null : `${raised} is declared in sync, which only the leader can report`;
 }

@@ -107,8 +107,12 @@ export class ManagedCopy<C extends Copy> {
   get status(): CopyStatus | null {
     const { client, self } = this.#host;
     const row = this.#isDropped ? undefined : rowOf(client, this.entry);
-    const said = row && this.condition.report(row, self);
-    return said ? { shard: row.shard, ...said } : null;
+    if (row === undefined) return null;
+    const { shard, isEmptied } = this.entry;
+    const said = this.condition.report(row, self);
+    if (said?.state === 'failed') return { shard, ...said, keepsLog: !isEmptied };
+    // The loop is about to refuse an emptied copy. Until then, no heartbeat may clear a mark from an earlier failure.
+    return this.#lacksWrites() ? { shard, state: 'loading' } : said && { shard, ...said };
   }
 
   /** Describes the copy to the cluster before it is given up. The position of a closed engine may be too low, which counts as a cut. */

@@ -12,6 +12,8 @@ export interface CopyStatus {
   readonly done?: number | undefined;
   /** Why the copy has failed. Only the beginning of the first line is sent. */
   readonly error?: string | undefined;
+  /** Whether a failed copy still has its log. If it has not after all, the broker must report it as failed without this. */
+  readonly keepsLog?: boolean | undefined;
   /** The broker must not serve a failed copy at this generation. Default: that of the row in the view. */
   readonly generation?: number | undefined;
 }
@@ -27,7 +29,14 @@ export function copyStateFields(
 ): { copyStates?: CopyStateMessage[]; moreCopyStates?: true } {
   const failed: CopyStateMessage[] = [];
   const others: CopyStateMessage[] = [];
-  for (const { shard, state, done, error, generation = view?.assignments.get(shard)?.generation } of copies) {
+  for (const {
+    shard,
+    state,
+    done,
+    error,
+    keepsLog,
+    generation = view?.assignments.get(shard)?.generation,
+  } of copies) {
     if (generation === undefined) continue;
     // A node refuses any other number, which would cost the lease.
     const whole = Math.max(0, Math.floor(done ?? NaN));
@@ -37,6 +46,7 @@ export function copyStateFields(
       state,
       ...(Number.isSafeInteger(whole) && { done: whole }),
       ...(error !== undefined && { error: remarkOf(error) }),
+      ...(keepsLog === true && { keepsLog }),
     });
   }
   const all = [...failed, ...others];

@@ -1,7 +1,8 @@
-import { canSpare, failureOf, hasFailed, isServing } from '../../../placement/model/index.ts';
+import { canSpare, failureOf, hasFailed, hasFeature, isServing } from '../../../placement/model/index.ts';
 import type { Command, CommandOf } from '../../command/index.ts';
 import type { HeartbeatParams } from '../../node/index.ts';
 import { unawaited } from '../../platform/unawaited.ts';
+import type { CopyStateMessage } from '../../protocol/index.ts';
 import { rowsWithCopyOn, type AssignmentRow, type StateView } from '../../state/index.ts';
 import type { ReportedCopies } from './copy-states.ts';
 
@@ -65,21 +66,29 @@ export class CopyMarks {
   *#toSet(broker: string, copies: ReportedCopies): Iterable<Mark> {
     const { assignments, brokers } = this.#state;
     const serves = (id: string): boolean => isServing(brokers.get(id));
-    for (const [shard, { state, generation, error = '' }] of copies) {
+    for (const [shard, copy] of copies) {
       const row = assignments.get(shard);
-      if (state !== 'failed' || row?.generation !== generation) continue;
-      if (!hasFailed(row, broker) || canSpare(row, broker, serves)) yield { shard, generation, error };
+      if (copy.state !== 'failed' || row?.generation !== copy.generation) continue;
+      const before = failureOf(row, broker);
+      const losesLog = before?.keepsLog === true && copy.keepsLog !== true;
+      if (before === undefined || losesLog || canSpare(row, broker, serves)) yield this.#markOf(shard, copy);
     }
+  }
+
+  #markOf(shard: string, { generation, error = '', keepsLog }: Omit<CopyStateMessage, 'shard'>): Mark {
+    const isKept = keepsLog === true && hasFeature(this.#state, 'lapsedCopies');
+    return { shard, generation, error, ...(isKept && { keepsLog }) };
   }
 
   /** The first error is often only that a server has died, and the next says why it does not start. */
   #toReword(broker: string, copies: ReportedCopies, nowMs: number): Mark[] {
     if (copies.size === 0 || nowMs < (this.#rewordedAtMs.get(broker) ?? -Infinity) + REWORD_MS) return [];
-    const marks = [...copies].flatMap(([shard, { state, generation, error = '' }]) => {
+    const marks = [...copies].flatMap(([shard, copy]) => {
+      const { state, generation, error = '' } = copy;
       const row = this.#state.assignments.get(shard);
       const isNew =
         state === 'failed' && row?.generation === generation && failureOf(row, broker)?.error !== error;
-      return isNew ? { shard, generation, error } : [];
+      return isNew ? this.#markOf(shard, copy) : [];
     });
     if (marks.length > 0) this.#rewordedAtMs.set(broker, nowMs);
     return marks;

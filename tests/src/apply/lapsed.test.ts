@@ -20,6 +20,10 @@ const report = (inSync, lapsed = ALL.filter((id) => !inSync.includes(id))) =>
   h.report('b1', [{ inSync, lapsed }]);
 const down = (broker) =>
   h.ok({ type: 'setLifecycle', broker, incarnation: 1, lifecycle: 'down', silentSinceMs: 0 });
+const mark = (broker, said) => {
+  const shards = [{ shard: 'stream:s/0', generation: h.assignment().generation, ...said }];
+  h.ok({ type: 'markCopies', broker, incarnation: 1, shards });
+};
 const setMinimum = (minInSync) =>
   h.ok({ type: 'alterResource', kind: 'stream', name: 's', expectedRevision: null, minInSync });
 const promote = (leader) =>
@@ -54,11 +58,37 @@ describe('a copy that leaves the in-sync set', () => {
     expect(lists()).toEqual({ lapsed: ['b2'], eligible: ['b2'] });
   });
 
-  it('is forgotten if it fails', () => {
+  it('is forgotten if it fails, unless its broker says that it keeps its log', () => {
     report(['b1']);
     const shards = [{ shard: 'stream:s/0', generation: h.assignment().generation, error: 'no files' }];
     h.ok({ type: 'markCopies', broker: 'b3', incarnation: 1, shards });
     expect(lists()).toEqual({ lapsed: ['b2'], eligible: ['b2'] });
+  });
+
+  it('stays eligible if it fails with its log, but leads only once it works again', () => {
+    report(['b1']);
+    mark('b2', { error: 'died', keepsLog: true });
+    expect(lists()).toEqual({ lapsed: ['b2', 'b3'], eligible: ['b2', 'b3'] });
+    expect([...report(['b2']), promote('b2')]).toEqual(['stale', 'refused']);
+    mark('b2', { error: null });
+    expect(promote('b2')).toBe('accepted');
+  });
+
+  it('is forgotten for good if a failed copy turns out to have lost its log', () => {
+    report(['b1']);
+    mark('b2', { error: 'died', keepsLog: true });
+    mark('b2', { error: 'died' });
+    expect(lists()).toEqual({ lapsed: ['b3'], eligible: ['b3'] });
+    mark('b2', { error: 'died', keepsLog: true });
+    mark('b2', { error: null });
+    expect(lists()).toEqual({ lapsed: ['b3'], eligible: ['b3'] });
+  });
+
+  it('does not let the last copy in sync leave while it has failed itself', () => {
+    report(['b1', 'b2']);
+    mark('b2', { error: 'died', keepsLog: true });
+    mark('b1', { error: 'died', keepsLog: true });
+    expect(h.assignment()).toMatchObject({ inSync: ['b1'], eligible: ['b2'] });
   });
 
   it('is remembered only while its leader vouches for it', () => {
