@@ -194,7 +194,7 @@ export const FEATURES = {
   lapsedCopies: {
     since: 10,
     changes:
-      '`lapsed` and `eligible` of an assignment, `lapsed` of a report, and `keepsLog` of a failed copy. An eligible copy may be promoted, and a change of `minInSync` raises the generations',
+      '`lapsed` and `eligible` of an assignment, `lapsed` of a report, `keepsLog` of a failed copy, and `opened` beside the address of a copy. An eligible copy may be promoted, and a change of `minInSync` raises the generations',
   },
   plainMinimums: {
     since: 10,

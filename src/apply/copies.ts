@@ -5,6 +5,7 @@ import {
   failureOf,
   hasFailed,
   inSyncEvent,
+  isNewAddress,
   mayHaveLostLog,
   MOST_TRIES,
   reopened,
@@ -30,17 +31,17 @@ export function* setCopyAddresses(
 ): Sliced<Outcome> {
   const refusal = notServing(state, command);
   if (refusal !== null) return refusal;
-  const { broker, shards } = command;
+  const { broker, incarnation, shards } = command;
   const isNew = ({ shard }: { shard: string }): boolean =>
     addressOf(state.assignments.get(shard) ?? {}, broker) === undefined;
   if (state.bytes > MAX_PLACED_STATE_BYTES && shards.some(isNew)) {
     const message = `the state has ${state.bytes} bytes, too many to add addresses of copies: delete resources first`;
     return refuse('limit_exceeded', message);
   }
-  for (const { shard, address } of shards) {
+  for (const { shard, address, opened } of shards) {
     const row = state.assignments.get(shard);
-    if (row?.replicas.includes(broker) === true && addressOf(row, broker) !== address)
-      state.putAssignment(withCopyAddress(row, broker, address));
+    if (row?.replicas.includes(broker) === true && isNewAddress(row, command, { address, opened }))
+      state.putAssignment(withCopyAddress(row, broker, address, opened && { incarnation, ...opened }));
     yield;
   }
   return done(null);
@@ -56,7 +57,7 @@ export function* markCopies(state: ClusterState, command: CommandOf<'markCopies'
     // The broker has promised not to serve the shard at the reported generation, and at no other.
     if (row?.generation === generation && row.replicas.includes(broker)) {
       if (error === null) clear(state, row, broker);
-      else mark(state, row, broker, { error, keepsLog });
+      else mark(state, row, broker, { error, keepsLog: keepsLog === true });
     }
     yield;
   }

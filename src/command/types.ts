@@ -322,7 +322,22 @@ const SINGLE_COMMANDS = {
   setCopyAddresses: since(versionOf('copyAddresses'), {
     broker,
     incarnation: counter,
-    shards: { type: 'list', of: { type: 'record', of: { shard, address: text } } },
+    shards: {
+      type: 'list',
+      of: {
+        type: 'record',
+        of: {
+          shard,
+          address: text,
+          opened: {
+            type: 'record',
+            of: { lastEpoch: counter, end: counter },
+            optional: true,
+            since: versionOf('lapsedCopies'),
+          },
+        },
+      },
+    },
   }),
   /** Marks copies of a broker as failed, or clears the mark if `error` is `null`. A row at another generation is skipped. */
   markCopies: since(versionOf('failedCopies'), {

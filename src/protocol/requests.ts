@@ -208,6 +208,8 @@ const copyAddress = message({
     (text) => text !== '' && utf8Bytes(text) <= MAX_COPY_ADDRESS_BYTES && !/[\p{Cc}\p{Cs}]/u.test(text),
     rule(`must be 1 to ${MAX_COPY_ADDRESS_BYTES} bytes without control characters`),
   ),
+  /** Where the copy's log ended when this process opened it. Its followers see from that whether it has gone back in time. */
+  opened: optional(message({ lastEpoch: integer, end: integer })),
 });
 /** Where a broker's own copy of a shard is reached, in a `report`. */
 export interface CopyAddressMessage extends z.output<typeof copyAddress> {}

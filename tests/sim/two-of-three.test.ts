@@ -1,4 +1,5 @@
-import { describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
+import { Server } from '../../sim/copies/engine.ts';
 import { CopySite } from '../../sim/copies/site.ts';
 import { playOut } from '../../sim/world/play.ts';
 import { SimWorld } from '../../sim/world/world.ts';
@@ -74,4 +75,65 @@ describe('an eligible copy whose engine fails', () => {
       await site.powerOn('b1');
       await expectWhole(site);
     }));
+});
+
+describe('the copies that return to a leader which has restarted', () => {
+  const keepers = (site) => site.ids.filter((id) => site.layer.keepsAside(id));
+
+  async function returnAll(site, whileDown = async () => {}) {
+    await kill(site, 'b2', 'b1');
+    await whileDown();
+    site.layer.snapshotMs = 20_000;
+    await site.powerOn('b1');
+    await site.world.pause(3_000);
+    for (const id of ['b2', 'b3']) await site.powerOn(id);
+    await site.world.pause(5_000);
+  }
+
+  /** Lets `lead` store its epoch, as Valkey's does. The position of a leader that went back then looks ahead. */
+  function storeEpochs(site) {
+    const { lead, position } = Server.prototype;
+    const ledIn = new WeakMap();
+    vi.spyOn(Server.prototype, 'lead').mockImplementation(function (epoch) {
+      ledIn.set((this.log = [...this.log]), epoch);
+      return lead.call(this);
+    });
+    vi.spyOn(Server.prototype, 'position').mockImplementation(async function (peer) {
+      const { epoch, end } = await position.call(this, peer);
+      const { log } = peer === undefined ? this : site.layer.servers.get(peer.address);
+      return { epoch: Math.max(epoch, ledIn.get(log) ?? 0), end };
+    });
+  }
+
+  afterEach(() => vi.restoreAllMocks());
+
+  it('keep their files, and serve the shard if the leader then loses its disk', () =>
+    play(async (site) => {
+      await returnAll(site);
+      expect(keepers(site)).toEqual([]);
+      await site.end('b1', 'kill');
+      site.layer.wipe('b1');
+      await expectWhole(site);
+    }));
+
+  it('keep their files if the leader has stored its new epoch', () =>
+    play(async (site) => {
+      storeEpochs(site);
+      await returnAll(site);
+      expect(keepers(site)).toEqual([]);
+    }));
+
+  it.each([1, 2])('are set aside if the leader has gone back in time, and has started %i times', (starts) =>
+    play(async (site) => {
+      storeEpochs(site);
+      await returnAll(site, async () => {
+        changeLogs(site, 'b1', (log) => log.slice(0, 10));
+        if (starts === 1) return;
+        await site.powerOn('b1');
+        await site.world.pause(3_000);
+        await kill(site, 'b1');
+      });
+      expect([...site.layer.filesOf('b2').keys()].filter((path) => /aside.*log$/.test(path))).toHaveLength(3);
+    }),
+  );
 });

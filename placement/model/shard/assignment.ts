@@ -128,6 +128,17 @@ export interface Parked extends RowOf<typeof parkedFields> {}
 export const copyAddressFields = {
   broker: { ...id, meaning: 'the broker that has the copy' },
   address: { type: 'text', meaning: 'where the copy is reached, in a form that its brokers choose' },
+  opened: {
+    type: 'record',
+    of: {
+      incarnation: { type: 'counter', meaning: 'the registration of the broker that has said so' },
+      lastEpoch: { type: 'counter', meaning: 'the last epoch of the log' },
+      end: { type: 'counter', meaning: 'the end of the log' },
+    },
+    optional: true,
+    since: versionOf('lapsedCopies'),
+    meaning: 'where the log of the copy ended when the process of its broker opened it',
+  },
 } as const satisfies FieldTable;
 
 /** The address of one copy of a shard, as its broker has reported it. */
@@ -254,7 +265,7 @@ export const assignmentFields = {
     optional: true,
     since: versionOf('copyAddresses'),
     meaning:
-      '`broker`, `address`: the copies that have an address of their own. It changes without a new `generation`. `export` and `import` drop it',
+      '`broker`, `address`, `opened`: the copies that have an address of their own. It changes without a new `generation`. `export` and `import` drop it',
   },
   failedCopies: {
     type: 'list',

@@ -1,5 +1,6 @@
 // What brokers say about their own copies of a shard: where a copy is reached, and whether it works.
-import type { Assignment, FailedCopy } from './assignment.ts';
+import type { Assignment, CopyAddress, FailedCopy } from './assignment.ts';
+import type { LogPosition } from './newest.ts';
 
 /** The states that a broker may report for a copy. A copy without a state works, and is not being filled. */
 export const COPY_STATES = ['loading', 'copying', 'failed'] as const;
@@ -64,16 +65,38 @@ export function withCopyAddress<Row extends Assignment>(
   row: Row,
   broker: string,
   address: string | null,
+  opened?: CopyAddress['opened'],
 ): Row {
   const others = row.copyAddresses?.filter((each) => each.broker !== broker) ?? [];
   return withCopyFacts(row, {
     ...row,
-    copyAddresses: address === null ? others : [...others, { broker, address }],
+    copyAddresses: address === null ? others : [...others, { broker, address, ...(opened && { opened }) }],
   });
 }
 
 export function addressOf({ copyAddresses }: CopyFacts, broker: string): string | undefined {
   return copyAddresses?.find((each) => each.broker === broker)?.address;
+}
+
+/** Returns where a copy's log ended when this incarnation of its broker opened it, if the broker has said so. */
+export function openingOf(
+  { copyAddresses }: CopyFacts,
+  broker: string,
+  incarnation: number | undefined,
+): LogPosition | undefined {
+  const opened = copyAddresses?.find((each) => each.broker === broker)?.opened;
+  return opened?.incarnation === incarnation ? opened : undefined;
+}
+
+/** Whether a broker's report about the address of its copy says anything that the row lacks. */
+export function isNewAddress(
+  row: CopyFacts,
+  { broker, incarnation }: { readonly broker: string; readonly incarnation: number | undefined },
+  { address, opened }: { readonly address: string; readonly opened?: LogPosition | undefined },
+): boolean {
+  if (addressOf(row, broker) !== address) return true;
+  const known = openingOf(row, broker, incarnation);
+  return opened !== undefined && (opened.lastEpoch !== known?.lastEpoch || opened.end !== known.end);
 }
 
 /** Returns those of the brokers whose copies do not load. If all load, it returns them all. */

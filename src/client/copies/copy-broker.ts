@@ -1,5 +1,5 @@
 import type { BrokerSettings } from '../../../placement/model/broker/broker.ts';
-import { addressOf } from '../../../placement/model/shard/copy-facts.ts';
+import { isNewAddress } from '../../../placement/model/shard/copy-facts.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { Random } from '../../platform/random.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
@@ -233,11 +233,16 @@ export class CopyBroker<C extends Copy> {
   }
 
   #sendAddresses(shards: readonly string[]): Promise<void> | null {
+    const sender = { broker: this.#id, incarnation: this.#client.view.brokers.get(this.#id)?.incarnation };
     const addresses = shards.flatMap((shard) => {
       const managed = this.#copies.get(shard);
       const row = managed && rowOf(this.#client, managed.entry);
       const address = managed?.condition.isLoading === false ? managed.engine?.copy.address : undefined;
-      return row && address !== undefined && addressOf(row, this.#id) !== address ? { shard, address } : [];
+      if (row === undefined || address === undefined) return [];
+      // Only the lapsed followers of a leader need its opening, so most restarts cost no entry.
+      const opened = row.leader === this.#id && row.lapsed !== undefined ? managed?.opened : undefined;
+      const said = { shard, address, ...(opened && { opened }) };
+      return isNewAddress(row, sender, said) ? said : [];
     });
     if (addresses.length === 0) return null;
     return this.#client.reportAddresses(addresses).catch((error: unknown) => {

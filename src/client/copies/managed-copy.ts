@@ -1,5 +1,5 @@
 import { hasLapsed } from '../../../placement/model/shard/lapsed.ts';
-import { isAhead } from '../../../placement/model/shard/newest.ts';
+import { isAhead, type LogPosition } from '../../../placement/model/shard/newest.ts';
 import { Backoff } from '../../platform/backoff.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
@@ -60,6 +60,8 @@ export class ManagedCopy<C extends Copy> {
   /** Resolves once the engine is closed for good, because the copy is dropped or the broker stops. */
   readonly ended: Promise<void>;
   sizeBytes: number | undefined;
+  /** The lowest position with which this process has opened the copy. Unlike a later one, it shows a disk that went back. */
+  opened: LogPosition | undefined;
   readonly #host: CopyHost<C>;
   readonly #pause: ResettableTimer;
   readonly #reopening = new Backoff(REOPEN_MS);
@@ -243,7 +245,8 @@ export class ManagedCopy<C extends Copy> {
     }
     this.#engine.check();
     this.#has = STAND_BY.key;
-    await this.#readPosition(this.#engine);
+    const position = asLogPosition(await this.#readPosition(this.#engine));
+    if (this.opened === undefined || isAhead(this.opened, position)) this.opened = position;
     await directory.save();
     this.#atMs.opened = clock.now();
     this.condition.end();
@@ -388,7 +391,7 @@ export class ManagedCopy<C extends Copy> {
         if (keep === true) return this.#setAside('kept');
         const theirs = signal.aborted ? null : await engine.position(leader).catch(() => null);
         if (theirs === null || signal.aborted) return EVERY_MS.peer;
-        if (isInDoubt(this.entry, row, theirs, client.view)) return this.#setAside('inDoubt');
+        if (isInDoubt(self, this.entry, row, theirs, client.view)) return this.#setAside('inDoubt');
       }
       await directory.seen.flush();
       if (signal.aborted) return 0;
