@@ -92,14 +92,14 @@ describe('the copies that return to a leader which has restarted', () => {
 
   /** Lets `lead` store its epoch, as Valkey's does. The position of a leader that went back then looks ahead. */
   function storeEpochs(site) {
-    const { lead, position } = Server.prototype;
+    const { lead, position } = Object.getOwnPropertyDescriptors(Server.prototype);
     const ledIn = new WeakMap();
     vi.spyOn(Server.prototype, 'lead').mockImplementation(function (epoch) {
       ledIn.set((this.log = [...this.log]), epoch);
-      return lead.call(this);
+      return lead.value.call(this);
     });
     vi.spyOn(Server.prototype, 'position').mockImplementation(async function (peer) {
-      const { epoch, end } = await position.call(this, peer);
+      const { epoch, end } = await position.value.call(this, peer);
       const { log } = peer === undefined ? this : site.layer.servers.get(peer.address);
       return { epoch: Math.max(epoch, ledIn.get(log) ?? 0), end };
     });
