@@ -1,3 +1,4 @@
+import { hasFailed } from '../../../placement/model/shard/copy-facts.ts';
 import { hasLapsed } from '../../../placement/model/shard/lapsed.ts';
 import type { EvenkeelError } from '../../errors.ts';
 import type { Clock } from '../../platform/clock.ts';
@@ -234,7 +235,7 @@ export class InSyncSet {
     const { row, copies } = this.#state;
     const eligible = (this.#isRowNewest && this.row.eligible) || [];
     const isComplete = (id: string): boolean =>
-      (row.inSync.includes(id) || eligible.includes(id)) && !this.#differs(id);
+      (row.inSync.includes(id) || eligible.includes(id)) && !this.#differs(id) && !hasFailed(this.row, id);
     const keepsUp = (id: string): boolean =>
       copies.get(id)?.isAttached === true && this.lagMs(id) < KEEPS_UP_MS;
     return listHeirs({ ...this.row, inSync: row.inSync, isComplete, keepsUp }, standing);

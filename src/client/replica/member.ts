@@ -1,3 +1,4 @@
+import { holdersOf } from '../../../placement/model/shard/copy-facts.ts';
 import { settingsOf, type BrokerSettings } from '../../../placement/model/broker/broker.ts';
 import { strandedText } from '../../../placement/model/broker/reach.ts';
 import type { EvenkeelError } from '../../errors.ts';
@@ -202,7 +203,7 @@ export class Member<L extends Leadership> {
   /** Warns of the shards that nobody can serve once this broker has stopped, if others cannot reach it. */
   #warnOfStranded(): void {
     const alone = [...this.led.values()].filter(
-      ({ row, hasResigned }) => !hasResigned && row.inSync.length === 1 && row.eligible === undefined,
+      ({ row, hasResigned }) => !hasResigned && holdersOf(row).length <= 1,
     );
     if (this.#cutOff.size === 0 || alone.length === 0) return;
     const shards = firstOf(alone.map(({ row }) => row.name ?? row.shard));
