@@ -1,4 +1,5 @@
 import type { Assignment } from '../shard/assignment.ts';
+import { hasFailed } from '../shard/copy-facts.ts';
 import { isServing, type Broker } from './broker.ts';
 import { compareStrings } from '../fields/order.ts';
 import type { Resource } from '../resource/resource.ts';
@@ -80,9 +81,11 @@ export class EvictionCost {
   }
 
   /** Counts one shard of the broker. */
-  add({ shard, inSync, eligible }: Assignment, { durable, minInSync = 1 }: Resource): void {
-    // A shard with an eligible copy takes no appends as it is, and that copy can lead it.
-    if (!inSync.includes(this.#broker) || eligible?.some(this.#isUp) === true) return;
+  add(row: Assignment, { durable, minInSync = 1 }: Resource): void {
+    const { shard, inSync, eligible = [] } = row;
+    // A shard with an eligible copy takes no appends as it is, and that copy can lead it unless it has failed.
+    if (!inSync.includes(this.#broker) || eligible.some((id) => this.#isUp(id) && !hasFailed(row, id)))
+      return;
     const others = inSync.filter((id) => id !== this.#broker && this.#isUp(id)).length;
     if (others === 0 && durable) this.#lastCopies.push(shard);
     else if (minInSync > 1 && others < minInSync) this.#belowMinimum.push(shard);

@@ -45,6 +45,18 @@ it.each<[string, Scene, string | null]>([
   ['its own copy is out of sync', { row: { inSync: [] } }, null],
   ['the shard is ephemeral', { row: { inSync: ['b1'] }, rules: { durable: false } }, null],
   ['the other copy is out of sync', { row: { inSync: ['b1'] } }, 'last copy'],
+  ['the other copy is eligible', { row: { inSync: ['b1'], eligible: ['b2'] } }, null],
+  [
+    'the eligible copy has failed',
+    {
+      row: {
+        inSync: ['b1'],
+        eligible: ['b2'],
+        failedCopies: [{ broker: 'b2', atMs: 0, error: '', keepsLog: true }],
+      },
+    },
+    'last copy',
+  ],
   ['the other disk has failed', { brokers: { b2: { disk: 'failed' } } }, 'last copy'],
   ['the other broker is down', { brokers: { b2: DOWN } }, 'last copy'],
   ['the other broker stops', { brokers: { b2: { shutdown: 'stopping' } } }, 'last copy'],
