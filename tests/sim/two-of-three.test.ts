@@ -23,10 +23,10 @@ async function kill(site, ...ids) {
   }
 }
 
-/** Kills the servers of b2, and each that it opens, for 3 s. */
-async function failEngine({ layer, world }, start = async () => {}) {
+/** Kills the servers of a host, and each that it opens, for 3 s. */
+async function failEngine({ layer, world }, start = async () => {}, host = 'b2') {
   const { servers } = layer;
-  const end = (server) => server.host === 'b2' && server.process.kill();
+  const end = (server) => server.host === host && server.process.kill();
   servers.forEach(end);
   servers.set = (address, server) => (end(server), Map.prototype.set.call(servers, address, server));
   await start();
@@ -72,6 +72,19 @@ describe('an eligible copy whose engine fails', () => {
       await site.world.pause(60_000);
       for (const row of site.rows)
         expect(row).toMatchObject({ leader: 'b1', inSync: ['b1'], lapsed: ['b3'] });
+      await site.powerOn('b1');
+      await expectWhole(site);
+    }));
+
+  it('is forgotten if it opens again with fewer writes than it has shown', () =>
+    play(async (site) => {
+      await failEngine(site, async () => {
+        await site.world.pause(3_000);
+        changeLogs(site, 'b2', (log) => log.slice(0, 10));
+        await site.end('b1', 'kill');
+      });
+      await site.powerOn('b3');
+      await site.world.pause(60_000);
       await site.powerOn('b1');
       await expectWhole(site);
     }));

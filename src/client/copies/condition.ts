@@ -1,4 +1,4 @@
-import { hasFailed } from '../../../placement/model/shard/copy-facts.ts';
+import { hasFailed, mayHaveLostLog } from '../../../placement/model/shard/copy-facts.ts';
 import type { WatchedAssignment } from '../../protocol/index.ts';
 import { reportedErrorOf } from '../session/unserved-report.ts';
 
@@ -9,6 +9,7 @@ interface Said {
   readonly state: Work | 'failed';
   readonly done?: number;
   readonly error?: string;
+  readonly keepsLog?: boolean;
 }
 
 /** Whether a copy loads, copies or has failed, and what the cluster has been told of that. */
@@ -20,6 +21,8 @@ export class CopyCondition {
   #failedAt: number | null = null;
   /** Whether the copy has failed as a leader, and the cluster has yet to end that epoch. Its engine may have gone back in time. */
   #owesMark = false;
+  /** Whether the copy has lost writes in a failure, and the cluster may still count on its log. */
+  #owesLoss = false;
 
   get hasFailed(): boolean {
     return this.#hasFailed;
@@ -53,6 +56,11 @@ export class CopyCondition {
     this.#hasFailed = false;
   }
 
+  /** Notes that the copy has opened behind a position that it has shown. If it had failed, its broker no longer vouches for its log. */
+  wentBack(): void {
+    this.#owesLoss ||= this.#hasFailed;
+  }
+
   /** Returns whether the failure is news. */
   fail(error: unknown, row: WatchedAssignment | undefined, hasLed: boolean): boolean {
     const text = reportedErrorOf(error);
@@ -72,8 +80,9 @@ export class CopyCondition {
     const isMarked = hasFailed(row, self);
     if (isMarked || row.leader !== self) this.#owesMark = false;
     const isOpen = !isMarked && (this.#owesMark || row.generation === this.#failedAt);
-    if (!this.#hasFailed && !isOpen) return this.#work && { ...this.#work };
+    if (mayHaveLostLog(row, self)) this.#owesLoss = false;
+    if (!this.#hasFailed && !isOpen && !this.#owesLoss) return this.#work && { ...this.#work };
     this.#failedAt = row.generation;
-    return { state: 'failed', error: this.#error };
+    return { state: 'failed', error: this.#error, keepsLog: !this.#owesLoss };
   }
 }

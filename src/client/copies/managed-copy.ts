@@ -112,7 +112,7 @@ export class ManagedCopy<C extends Copy> {
     if (row === undefined) return null;
     const { shard, isEmptied } = this.entry;
     const said = this.condition.report(row, self);
-    if (said?.state === 'failed') return { shard, ...said, keepsLog: !isEmptied };
+    if (said?.state === 'failed') return { shard, ...said, keepsLog: said.keepsLog && !isEmptied };
     // The loop is about to refuse an emptied copy. Until then, no heartbeat may clear a mark from an earlier failure.
     return this.#lacksWrites() ? { shard, state: 'loading' } : said && { shard, ...said };
   }
@@ -245,7 +245,9 @@ export class ManagedCopy<C extends Copy> {
     }
     this.#engine.check();
     this.#has = STAND_BY.key;
+    const shown = asLogPosition(this.entry.position);
     const position = asLogPosition(await this.#readPosition(this.#engine));
+    if (isAhead(shown, position)) this.condition.wentBack();
     if (this.opened === undefined || isAhead(this.opened, position)) this.opened = position;
     await directory.save();
     this.#atMs.opened = clock.now();
