@@ -2,6 +2,7 @@ import { worksOn } from '../model/broker/workers.ts';
 import {
   hasFailed,
   hasWorkerLabel,
+  inSyncOnPromotion,
   needsEligible,
   splitShard,
   successorsOf,
@@ -14,7 +15,6 @@ import {
   type Why,
 } from '../model/index.ts';
 import { canCutOver } from './fence.ts';
-import { including } from './moves.ts';
 import type { Pass } from './pass.ts';
 
 /** Returns the rows whose leader can no longer serve and may be replaced now, by shard key. */
@@ -159,7 +159,7 @@ export function promote(pass: Pass, row: Assignment, { to, keeps }: Promotion, w
   // Copies on brokers that do not serve leave the in-sync set when the new leader confirms. Until then, it may have to
   // compare its log with one of them.
   const { durable } = pass.cluster.resourceOf(row.shard);
-  const inSync = including(row.inSync, to).filter((id) => durable || pass.serves(id));
+  const inSync = inSyncOnPromotion(row, to).filter((id) => durable || pass.serves(id));
   // If the old leader is up but did not confirm, record a failure against it. Otherwise each layout would
   // hand that broker another shard that it does not open. A copy that loads is nobody's fault.
   const failed = pass.cluster.leaderServes(row) &&

@@ -90,6 +90,26 @@ describe('an eligible copy whose engine fails', () => {
     }));
 });
 
+it('an eligible copy whose disk has gone back is compared with a leader whose engine failed for a while', () =>
+  play(async (site) => {
+    await kill(site, 'b2');
+    changeLogs(site, 'b2', (log) => log.slice(0, 10));
+    await failEngine(site, () => site.powerOn('b2'), 'b1');
+    await expectWhole(site);
+  }));
+
+it('an eligible copy takes a lapsed witness if the engine of the leader fails for good', () =>
+  play(async (site) => {
+    await kill(site, 'b2');
+    const start = async () => {
+      await site.world.pause(3_000);
+      for (const id of ['b2', 'b3']) await site.powerOn(id);
+      await site.expectServed(30_000, 'two copies have returned');
+      await site.verify();
+    };
+    await failEngine(site, start, 'b1');
+  }));
+
 describe('the copies that return to a leader which has restarted', () => {
   const keepers = (site) => site.ids.filter((id) => site.layer.keepsAside(id));
 

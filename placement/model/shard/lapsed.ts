@@ -62,6 +62,15 @@ export function successorsOf(
   return copies.filter((id) => id !== row.leader || !row.inSync.includes(id));
 }
 
+/**
+ * Returns the in-sync set with which a copy is promoted. A failed leader that has left the set empty returns to it if it is
+ * eligible. Its successor would otherwise be the only copy in sync, and lead without comparing its log.
+ */
+export function inSyncOnPromotion(row: Holders & Pick<Assignment, 'leader'>, to: string): readonly string[] {
+  const before = row.inSync.length === 0 && isComplete(row, row.leader) ? [row.leader] : row.inSync;
+  return before.includes(to) ? before : [...before, to];
+}
+
 /** Returns a serving broker whose copy has every acknowledged record and has not failed, if there is one. */
 export function findHolder(row: Holders, serves: (broker: string) => boolean): string | undefined {
   return holdersOf(row).find(serves);

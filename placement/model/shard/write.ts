@@ -1,5 +1,6 @@
 import { MAX_FAILURES, type Aim, type Assignment } from './assignment.ts';
 import { hasFailed, holdersOf } from './copy-facts.ts';
+import { inSyncOnPromotion } from './lapsed.ts';
 import { isServing, type Broker } from '../broker/broker.ts';
 import type { Policy } from '../policy.ts';
 import type { MoveSlots } from '../layout/slots.ts';
@@ -138,10 +139,10 @@ function illegalChange(
   if (current.inSync.length > 0 && next.inSync.length === 0) {
     return `it removes ${current.inSync.join(', ')}, the only complete copy`;
   }
-  // Only the shard's leader knows which copies are in sync, so a planned step adds none but an eligible copy that it promotes.
-  const isPromoted = (broker: string): boolean =>
-    step.opensEpoch && broker === next.leader && holdersOf(current).includes(broker);
-  const raised = next.inSync.find((broker) => !current.inSync.includes(broker) && !isPromoted(broker));
+  // Only the shard's leader knows which copies are in sync, so a planned step adds none but eligible copies, in a promotion.
+  const promotes = step.opensEpoch && holdersOf(current).includes(next.leader);
+  const known = promotes ? inSyncOnPromotion(current, next.leader) : current.inSync;
+  const raised = next.inSync.find((broker) => !known.includes(broker));
   return raised === undefined ? null : `${raised} is declared in sync, which only the leader can report`;
 }
 
