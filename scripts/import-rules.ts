@@ -111,8 +111,11 @@ function mayImport(room: string, other: string, isType: boolean): boolean {
   return allowed.split(' ').includes(other);
 }
 
-/** A test cluster is a second face of the SDK, and stops a worker in ways that the public one does not offer. */
-const INSIDERS: Readonly<Record<string, string>> = { testing: 'client' };
+/**
+ * A test cluster is a second face of the SDK, and stops a worker in ways that the public one does not offer. The simulator
+ * replaces the file system of `manageCopies`, which programs cannot do.
+ */
+const INSIDERS: Readonly<Record<string, string>> = { testing: 'client', sim: 'client' };
 
 function problemOf(path: string, specifier: string, isType: boolean): string | null {
   const room = roomOf(path);

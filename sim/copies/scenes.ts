@@ -40,7 +40,7 @@ const oneBroker: Scene = async (site, random) => {
 
 /** All brokers are cut from each other, and then two of them meet again. */
 const twoMeetAgain: Scene = async (site, random) => {
-  const [alone = '', how] = [random.pick(site.ids), random.pick(CUTS)];
+  const [alone, how] = [random.pick(site.ids), random.pick(CUTS)];
   for (const link of random.shuffle(linksAmong(site.ids))) {
     site.cut([link], how);
     await site.world.pause(random.pick([0, 2_000, 20_000]));

@@ -21,7 +21,7 @@ async function values(w: LoadedWorld): Promise<string[]> {
 }
 
 async function withRecord(copies = 3) {
-  const w = await LoadedWorld.start(copies, { replicationFactor: copies });
+  const w = await LoadedWorld.start(copies, { replicationFactor: copies, minInSync: 1 });
   w.quorum.wallNow = () => Math.floor(w.world.nowMs);
   await append(w, 'a');
   const { leader, replicas } = rowOf(w);

@@ -8,6 +8,7 @@ import { register } from '../../../../src/control/registration/register.ts';
 import { DEFAULT_BROKER_TIMINGS, type ControlOptions } from '../../../../src/control/index.ts';
 import { LeaderTerm } from '../../../../src/control/leader-term.ts';
 import { EvenkeelError } from '../../../../src/errors.ts';
+import { SILENT_LOGGER } from '../../../../src/platform/logging/logger.ts';
 import { registration } from '../../../support/rows.ts';
 
 /** A leader whose log accepts entries, but applies none until `goOn` is called. */
@@ -44,7 +45,7 @@ function stalledLeader() {
     for (; applied < log.length; applied++) h.ok(log[applied] as Command);
   };
   const leaderTerm = new LeaderTerm(
-    { node, clock, timings, planner: null, log: null } as unknown as ControlOptions,
+    { node, clock, timings, planner: null, log: SILENT_LOGGER } as unknown as ControlOptions,
     1,
     null as never,
   );
