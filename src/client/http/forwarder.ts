@@ -12,11 +12,20 @@ import { Hop } from './hop.ts';
 import type { UpgradeOptions } from './options.ts';
 import { parseOrigin, type Origin } from './worker-address.ts';
 
+type Agents = Record<Origin['protocol'], Agent>;
+
 /**
- * Idle connections to other workers close after 4 s, before Node's server closes them after 5 s. Otherwise a
- * request could race with that close.
+ * The sender must close an idle connection first, or a request could race with the close. Many servers close after 5 s. A worker
+ * with a hop key waits longer (`reception.ts`), or states a shorter time in its answers, which Node's agent follows.
  */
-const AGENT_OPTIONS = { keepAlive: true, timeout: 4_000 };
+const IDLE_MS = { withKey: 30_000, withoutKey: 4_000 };
+
+function agentsWith(timeout: number): Agents {
+  return {
+    'http:': new Agent({ keepAlive: true, timeout }),
+    'https:': new TlsAgent({ keepAlive: true, timeout }),
+  };
+}
 
 interface ForwarderOptions extends Connecting {
   readonly id: string;
@@ -47,7 +56,7 @@ export class Forwarder {
   readonly #onHopFailed: ForwarderOptions['onHopFailed'];
   readonly #resources: readonly string[];
   readonly #isSelf: (target: Target) => boolean;
-  readonly #agents = { 'http:': new Agent(AGENT_OPTIONS), 'https:': new TlsAgent(AGENT_OPTIONS) };
+  readonly #agents = { withKey: agentsWith(IDLE_MS.withKey), withoutKey: agentsWith(IDLE_MS.withoutKey) };
   readonly #hops = new Map<Hop, { readonly resource: string; readonly target: Target }>();
   /**
    * The parsed address of each owner. The key is an object that the routes replace when the owner registers
@@ -67,7 +76,7 @@ export class Forwarder {
         for (const listener of listeners) listener();
         for (const [hop, { resource, target }] of this.#hops)
           if (watch.routes.isSuperseded(resource, target))
-            hop.superseded({ isOwnerStopping: watch.routes.isStopping(target) });
+            hop.superseded({ isOwnerUp: watch.routes.isUp(target) });
       },
       onError({ code, message, data, retriable }, times) {
         // Retriable errors are not reported here, since the worker itself reports that the nodes are
@@ -105,8 +114,8 @@ export class Forwarder {
       if (!isOwned() && this.#isSelf(target))
         throw new EvenkeelError('unavailable', 'the shard has not started');
       const origin = this.#originOf(target);
-      const agent = forwarding.agent ?? this.#agents[origin.protocol];
       const hopKey = this.#host.watch.routes.hopKeyOf(target);
+      const agent = forwarding.agent ?? this.#agents[hopKey ? 'withKey' : 'withoutKey'][origin.protocol];
       const hop = new Hop(caller, { origin, hopKey, agent, clock, idempotent, waitMs: endMs - clock.now() });
       this.#hops.set(hop, { resource, target });
       if (this.#isStopped) hop.endIfEndless();
@@ -114,8 +123,9 @@ export class Forwarder {
         await hop.run();
         return true;
       } catch (error) {
-        // A refusal shows that the address works, and a caller that leaves shows nothing.
-        if (!hop.isAnswered && !hasLeft(caller) && !mayHaveBegun(error)) this.#onHopFailed(target.leader);
+        // The owner's refusal shows that its address works, and a caller that leaves shows nothing.
+        if (!hop.hasReachedOwner && !hasLeft(caller) && !mayHaveBegun(error))
+          this.#onHopFailed(target.leader);
         caller.mayHaveBegun ||= mayHaveBegun(error);
         if (caller.body.isWhole) throw error;
         throw new EvenkeelError('limit_exceeded', 'the body is too long to be sent again');
@@ -141,7 +151,8 @@ export class Forwarder {
 
   close(): void {
     this.#host.watch.close();
-    for (const agent of Object.values(this.#agents)) agent.destroy();
+    for (const agents of Object.values(this.#agents))
+      for (const agent of Object.values(agents)) agent.destroy();
   }
 
   #originOf({ leader, address, addresses }: Target): Origin {

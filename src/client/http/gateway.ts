@@ -27,7 +27,8 @@ import {
 } from './caller.ts';
 import { Exchange } from './exchange.ts';
 import { Forwarder } from './forwarder.ts';
-import { MAX_HEADERS, REFUSED_HEADER, waitOf } from './headers.ts';
+import { MAX_HEADERS, REFUSED_BY_HEADER, REFUSED_HEADER, waitOf } from './headers.ts';
+import { ownHopKey } from './hop-keys.ts';
 import { takeHop, type ReceivedHop } from './hop-proof.ts';
 import { DEFAULT_KEPT_BODY_BYTES, type HandleOptions } from './options.ts';
 import { receiveUpgrade } from './reception.ts';
@@ -198,7 +199,11 @@ export class Gateway<Name extends string, State> {
         this.#session.monitor.requestRefused();
         // Only a worker learns who the owner is.
         const owner = ownerHeaders(hop.proof === 'valid' ? this.#session.ownerOf(resource, key) : null);
-        answer(caller, 421, ANSWERS.notOwner, { ...owner, [REFUSED_HEADER]: hop.mark });
+        answer(caller, 421, ANSWERS.notOwner, {
+          ...owner,
+          [REFUSED_HEADER]: hop.mark,
+          [REFUSED_BY_HEADER]: ownHopKey(),
+        });
         return undefined;
       }
       if (await this.#passOn(call, endMs)) return undefined;

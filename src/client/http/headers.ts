@@ -15,6 +15,8 @@ export const CALLER_HEADER = 'evenkeel-caller';
  * of the service itself.
  */
 export const REFUSED_HEADER = 'evenkeel-refused';
+/** The public key of the process that refuses a hop. It shows whether the owner's address leads to the owner. */
+export const REFUSED_BY_HEADER = 'evenkeel-refused-by';
 
 /** Node silently drops the headers after the first 1,000, and a hop adds a few. */
 export const MAX_HEADERS = 990;

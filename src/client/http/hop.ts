@@ -18,6 +18,7 @@ import {
   isEventStream,
   lengthLast,
   nameCaller,
+  REFUSED_BY_HEADER,
   REFUSED_HEADER,
   spelledAsSent,
 } from './headers.ts';
@@ -32,7 +33,7 @@ const CONNECT_MS = 3_000;
  */
 const SILENCE_MS = 1_000;
 /**
- * How long a former owner that is stopping may take to begin its answer, ms. It saves its other shards meanwhile, so it may be
+ * How long a former owner that is not down may take to begin its answer, ms. It may be busy with requests or saves, and so
  * slow to read a request. Only its refusal lets that request go to the new owner, unless the request is idempotent.
  */
 const REFUSAL_MS = 10_000;
@@ -57,6 +58,7 @@ export class Hop {
   readonly #silence: ResettableTimer;
   #isSent = false;
   #isAnswered = false;
+  #hasReachedOwner = false;
   #mayLast = true;
   /** Ends the hop. It is set once the hop is a tunnel or an event stream, which would not end by itself. */
   #endStream: (() => void) | null = null;
@@ -90,9 +92,9 @@ export class Hop {
     });
   }
 
-  /** Whether the owner has begun an answer, which may be a refusal. */
-  get isAnswered(): boolean {
-    return this.#isAnswered;
+  /** Whether the owner itself has begun an answer, which may be a refusal. At a wrong address, another worker may refuse. */
+  get hasReachedOwner(): boolean {
+    return this.#hasReachedOwner;
   }
 
   /**
@@ -112,7 +114,9 @@ export class Hop {
     });
     try {
       const { answer, upgraded } = await this.#send();
+      const { hopKey } = this.#options;
       this.#isAnswered = true;
+      this.#hasReachedOwner = (answer.headers[REFUSED_BY_HEADER] ?? hopKey) === hopKey;
       if (answer.headers[REFUSED_HEADER] === this.#mark) throw refusalIn(answer.resume());
       if (upgraded !== null) this.#tunnel(answer, upgraded.socket, upgraded.head);
       else this.#relay(answer);
@@ -129,10 +133,10 @@ export class Hop {
    * Called when the shard has a newer owner. The hop is then cut off once the old owner goes silent, since a
    * frozen owner would keep the caller waiting for ever.
    */
-  superseded({ isOwnerStopping }: { readonly isOwnerStopping: boolean }): void {
+  superseded({ isOwnerUp }: { readonly isOwnerUp: boolean }): void {
     if (this.#silence.isSet) return;
     const { clock, idempotent } = this.#options;
-    this.#cutWhenSilent(clock.now() + (isOwnerStopping && idempotent !== true ? REFUSAL_MS : 0));
+    this.#cutWhenSilent(clock.now() + (isOwnerUp && idempotent !== true ? REFUSAL_MS : 0));
   }
 
   /** Ends a tunnel or an event stream, now or as soon as it opens. */

@@ -2,7 +2,7 @@
 // worker its server, and its middleware has run by then. So Node's diagnostics channels are the only place.
 import { subscribe } from 'node:diagnostics_channel';
 import type { EventEmitter } from 'node:events';
-import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Clock } from '../../platform/clock.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import { sleep } from '../../platform/waits.ts';
@@ -16,6 +16,8 @@ import { acceptProof, proofOf, type Proof } from './hop-proof.ts';
 /** How long a hop waits for the routes to show its sender, ms. A refusal would cost a long upload its only attempt. */
 const SENDER_WAIT_MS = 2_000;
 const RECHECK_MS = 20;
+/** How long the sender of hops may keep an idle connection, and how long this end keeps it, ms. */
+const IDLE_MS = { stated: 35_000, kept: 120_000 };
 
 /** A running worker of this process. */
 interface Witness {
@@ -79,8 +81,21 @@ function receiveRequest(start: RequestStart): void {
   // A hop is never passed on, so it needs no recording.
   if (request.headers[HOP_HEADER] === undefined) return record(request, response);
   const proof = proofOf(request);
-  if (proof === null || (isFellow(proof.sender) && acceptProof(request, proof, false))) return;
+  if (proof === null) return;
+  if (isFellow(proof.sender) && acceptProof(request, proof, false)) return keepConnection(start);
   holdBack(start, (deliver) => unawaited(admitLate(start, proof, deliver)));
+}
+
+/**
+ * Leaves it to the sender to close an idle connection. Timers run before sockets are read, so after a pause this end would close
+ * it with a request unread.
+ */
+function keepConnection({ request: { socket }, response, server }: RequestStart): void {
+  // Without that limit, Node would not lift this one for the next request.
+  if (!(server as Server).keepAliveTimeout) return;
+  // Node states this field in `Keep-Alive`. A header of ours would change how `writeHead` treats the program's.
+  Object.assign(response, { _keepAliveTimeout: IDLE_MS.stated });
+  response.once('close', () => socket.setTimeout(IDLE_MS.kept));
 }
 
 function isFellow(key: string): boolean {
@@ -107,17 +122,17 @@ function holdBack({ server, request }: RequestStart, onHeld: (deliver: () => voi
 }
 
 /** Waits for the routes to show the sender of a hop, and refuses the hop if its proof still fails. */
-async function admitLate(
-  { request, response }: RequestStart,
-  proof: Proof,
-  deliver: () => void,
-): Promise<void> {
+async function admitLate(start: RequestStart, proof: Proof, deliver: () => void): Promise<void> {
+  const { request, response } = start;
   const [witness] = witnesses;
   const endMs = (witness?.clock.now() ?? 0) + SENDER_WAIT_MS;
   if (witness !== undefined)
     while (!isFellow(proof.sender) && witness.clock.now() < endMs) await sleep(witness.clock, RECHECK_MS);
   if (request.destroyed) return;
-  if (acceptProof(request, proof, false)) return deliver();
+  if (acceptProof(request, proof, false)) {
+    keepConnection(start);
+    return deliver();
+  }
   const refused = { [REFUSED_HEADER]: request.headers[HOP_HEADER] };
   answer(callerOfRequest(request, response, NO_BODY), 421, ANSWERS.notOwner, refused);
 }

@@ -52,7 +52,6 @@ type Copies = Pick<WatchedAssignment, 'inSync' | 'copyAddresses'>;
 
 /** A broker as routes need it. All shards that the broker leads share one such object. */
 interface Leader extends Pick<Target, 'leader' | 'address' | 'addresses'>, ShardOwner {
-  readonly isStopping: boolean;
   readonly hopKey: string | undefined;
 }
 
@@ -119,9 +118,9 @@ export class Routes {
     return table.leaders[shard]?.current?.leader !== leader || !table.causes.has(shard);
   }
 
-  /** Whether the target's worker has announced a stop. The cluster forgets that once the worker is down for its silence. */
-  isStopping({ leader }: Target): boolean {
-    return this.#brokers.get(leader)?.current?.isStopping === true;
+  /** Whether the target's worker may still answer. One that has left the cluster passes requests on for a while. */
+  isUp({ leader }: Target): boolean {
+    return this.#brokers.get(leader)?.current?.presence !== 'down';
   }
 
   hopKeyOf({ leader }: Target): string | undefined {
@@ -308,7 +307,6 @@ function leaderOf(broker: WatchedBroker): Leader {
     leader: id,
     address,
     addresses,
-    isStopping: broker.shutdown !== undefined,
     hopKey: hopKeyOf(broker),
     ...shardOwnerOf(broker),
   };

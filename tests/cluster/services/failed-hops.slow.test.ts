@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { Agent, type IncomingMessage, type ServerResponse } from 'node:http';
 import { Socket } from 'node:net';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { takeHop } from '../../../src/client/http/hop-proof.ts';
 import { RequestCounts } from '../../../src/client/worker/request-counts.ts';
 import { until } from '../../support/processes/cluster.ts';
 import { startHttpService } from '../../support/worlds/http-service.ts';
@@ -18,6 +19,17 @@ describe('a hop counts against its owner', () => {
     await w2.ask();
     await new Promise((resolve) => w1.server.close(resolve).closeAllConnections());
     service.options = { timeoutMs: 1_000, idempotent: true };
+    await w2.ask();
+    expect(failed).toContainEqual(['w1']);
+  });
+
+  it('if another worker refuses at its address', async () => {
+    const [failed, { service, w1, w2 }] = [watchFailedHops(), await startHttpService()];
+    w1.server.removeAllListeners('request').on('request', (request, response) => {
+      const refusal = { 'evenkeel-refused': takeHop(request)!.mark, 'evenkeel-refused-by': 'another-key' };
+      response.writeHead(421, refusal).end();
+    });
+    service.options = { timeoutMs: 1_000 };
     await w2.ask();
     expect(failed).toContainEqual(['w1']);
   });
@@ -39,4 +51,18 @@ describe('a hop counts against its owner', () => {
     await until('the end of the call', async () => response.destroyed && service.open === 0);
     expect(failed).toEqual([]);
   });
+});
+
+it('an owner leaves it to the sender to close an idle connection', async () => {
+  const { service, w2 } = await startHttpService();
+  const sockets: Socket[] = [];
+  service.work = async ({ request, response }) => (sockets.push(request.socket), response.end());
+  const agent = new Agent({ keepAlive: true, timeout: 60_000 });
+  onTestFinished(() => agent.destroy());
+  service.options = { agent };
+  await w2.ask();
+  await until('an idle connection', async () => Object.keys(agent.freeSockets).length > 0);
+  const [sender] = Object.values(agent.freeSockets).flat();
+  expect(sender!.timeout).toBeGreaterThan(30_000);
+  expect(sockets[0]!.timeout).toBeGreaterThan(2 * sender!.timeout!);
 });

@@ -265,6 +265,18 @@ describe('a request that a stopping owner has not read when its shard gets a new
     expect([(await answer).status, service.runs.length]).toEqual([200, 1]);
   });
 
+  it('also waits for an owner that only hands the shard over', async () => {
+    const { cluster, service, w1, w2 } = await startHttpService();
+    const backlog = blocked();
+    service.before = async ({ id }) => id === 'w1' && backlog.pass();
+    const answer = w2.ask('x');
+    await once(w1.server, 'request');
+    await cluster.move('one', 0, 'w3');
+    await sleep(2_500);
+    backlog.release();
+    expect([(await answer).status, service.runs]).toEqual([200, ['w3']]);
+  });
+
   it.each([
     { idempotent: false, status: 502 },
     { idempotent: true, status: 200 },

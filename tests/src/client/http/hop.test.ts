@@ -9,9 +9,9 @@ import { parseOrigin } from '../../../../src/client/http/worker-address.ts';
 import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 
 it.each([
-  { isOwnerStopping: false, idempotent: false, limitMs: 1_000 },
-  { isOwnerStopping: true, idempotent: true, limitMs: 1_000 },
-  { isOwnerStopping: true, idempotent: false, limitMs: 10_000 },
+  { isOwnerUp: false, idempotent: false, limitMs: 1_000 },
+  { isOwnerUp: true, idempotent: true, limitMs: 1_000 },
+  { isOwnerUp: true, idempotent: false, limitMs: 10_000 },
 ])('a hop that is superseded while it connects is cut off after its silence: %j', async (scene) => {
   const server = createServer().listen(0, '127.0.0.1');
   onTestFinished(() => server.close().closeAllConnections());
