@@ -205,6 +205,10 @@ export const FEATURES = {
     changes:
       'a resource gets no more shards if a broker with the label `evenkeel/fixed-shards` may have its copies',
   },
+  leasedResources: {
+    since: 10,
+    changes: 'no entry deletes a resource while one of its workers may have a lease',
+  },
 } as const satisfies Record<string, FeatureRow>;
 
 export type Feature = keyof typeof FEATURES;

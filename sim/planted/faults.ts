@@ -401,9 +401,9 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     only: 'brokerEvicted',
     edits: [
       {
-        file: 'src/control/leases/liveness.ts',
-        find: "if (gone && row.shutdown !== 'stopped'",
-        replace: "if (gone && row.shutdown !== 'stopped' && !row.evicted",
+        file: 'src/command/leases.ts',
+        find: 'return hasEndedOnLease(row)',
+        replace: 'return hasEndedOnLease(row) && !row.evicted',
       },
     ],
   },
@@ -986,9 +986,9 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     only: 'nodesOverloaded',
     edits: [
       {
-        file: 'src/control/leases/long-leases.ts',
-        find: 'usualWaitMs(timings, state), longMs);',
-        replace: 'usualWaitMs(timings, state), 0 * longMs);',
+        file: 'src/command/leases.ts',
+        find: 'longestLeaseMs, longMs);',
+        replace: 'longestLeaseMs, 0 * longMs);',
       },
     ],
   },
@@ -1205,7 +1205,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     ],
   },
   {
-    name: 'value-used-while-saved',
+    name: 'value-used-while-unloaded',
     fault: 'a value is used while its unload is open',
     target: 'server',
     seeds: 40,
@@ -1226,7 +1226,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     only: 'storeTroubles',
     edits: [
       {
-        file: 'src/client/worker/keys/key.ts',
+        file: 'src/client/worker/keys/key-tools.ts',
         find: 'PATIENCE_MS = 45_000',
         replace: 'PATIENCE_MS = 10_000',
       },

@@ -16,7 +16,7 @@ export interface StoreScene {
   /** How many connections to the store each worker has. */
   readonly pool: number;
   readonly heedsSignals: boolean;
-  /** Whether changes reach the store only in `save` or `unload`. */
+  /** Whether changes reach the store only in `save`. */
   readonly savesLater: boolean;
   readonly idleMs: number;
   readonly electionAtMs: number | null;

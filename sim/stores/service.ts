@@ -2,14 +2,13 @@ import { createServer, type IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import {
   joinCluster,
-  shardOf,
   stateByKey,
   type KeyCall,
   type KeyedState,
   type Worker,
 } from '../../src/client/index.ts';
 import type { EvenkeelError } from '../../src/errors.ts';
-import { within } from '../../src/platform/waits.ts';
+import { sleep, within } from '../../src/platform/waits.ts';
 import type { Machines } from '../mistakes/machines.ts';
 import type { HttpNetwork } from './http.ts';
 import { Referee } from './referee.ts';
@@ -71,7 +70,6 @@ export async function startPod(site: Site, id: string, release: string, statedRe
   const [pool, referee] = [store.connect(clock, fateOf), new Referee(clock, GIVEN_UP_MS.usual)];
   const errors: EvenkeelError[] = [];
   const onError = (error: EvenkeelError): void => void errors.push(error);
-  const saver = shardOf(id, 2) === 0 ? 'save' : 'unload';
   const worker = await joinCluster({
     ...{ id, release: statedRelease, address: `http://${id}`, endpoints, clock, random, net, onError },
     timeoutMs: 30_000,
@@ -88,8 +86,10 @@ export async function startPod(site: Site, id: string, release: string, statedRe
         };
       },
       ...(scene.savesLater && {
-        [saver]: (key: string, { changes }: Cart, call: KeyCall) =>
-          referee.call(saver, key, call.epoch, () => pool.save(key, call, changes)),
+        save: (key: string, { changes }: Cart, call: KeyCall) =>
+          referee.call('save', key, call.epoch, () => pool.save(key, call, changes)),
+        unload: (key: string, _cart: Cart, { epoch }: KeyCall) =>
+          referee.call('unload', key, epoch, () => sleep(clock, QUERY_MS.usual)),
       }),
     }),
   });

@@ -23,7 +23,7 @@ export interface Fate {
   readonly isPaused?: () => boolean;
 }
 
-/** What a program passes on from a call of `load` or `unload`. */
+/** What a program passes on from a call of `load` or `save`. */
 export interface Claim {
   readonly epoch: number;
   readonly sequence: number;

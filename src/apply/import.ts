@@ -31,7 +31,7 @@ import { countBytes, type ClusterState, type ImportPart } from '../state/index.t
 import { leaveStore } from './brokers/stranded.ts';
 import { growthProblem } from './growth.ts';
 import { done, refuse, type Outcome, type Sliced, MAX_LISTED } from './outcome.ts';
-import { evidenceOf, newCreatedRevision } from './resource.ts';
+import { evidenceOf, leaseProblem, newCreatedRevision } from './resource.ts';
 import { tellMinInSync } from './row.ts';
 
 type Rows = Pick<ImportPart, 'brokers' | 'resources' | 'assignments'>;
@@ -89,6 +89,8 @@ export function* importCommit(state: ClusterState, command: CommandOf<'importCom
   const kept = command.keepsRecords === true ? yield* resourcesWithRecords(state) : new Set<string>();
   const refusal = recovers === undefined ? keptProblem(state, kept, rows) : recoveryProblem(kept, rows);
   if (refusal !== null) return refusal;
+  const leased = leaseProblem(state, replacedResources(state, kept, rows));
+  if (leased !== null) return leased;
   const times = new ImportedTimes(yield* fileTime(rows, command.timeMs), state.timeMs);
   state.imports.drop(importId);
   // The stops are cleared together. Ending them one by one would record their ends in the order of a map.
@@ -124,6 +126,15 @@ function sizeProblem({ imports, maxBytes }: ClusterState, importId: string, rows
     `the commit of import ${importId}`,
     bytes,
   );
+}
+
+/** Returns the resources whose assignments the import deletes, or whose keys it maps to other shards. */
+function replacedResources(state: ClusterState, kept: ReadonlySet<string>, file: Rows): Set<string> {
+  const shards = new Map(file.resources.map((row) => [resourceKey(row), row.shards]));
+  const replaced = [...state.resources].filter(
+    ([key, row]) => !kept.has(key) || shards.get(key) !== row.shards,
+  );
+  return new Set(replaced.map(([key]) => key));
 }
 
 function recoveryProblem(kept: ReadonlySet<string>, { assignments }: Rows): Outcome | null {

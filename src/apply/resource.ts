@@ -11,9 +11,11 @@ import {
 import {
   awaitedProblem,
   countChanges,
+  deletedKeys,
   firstOf,
   isForWorkers,
   keyOfChange,
+  leasedWorkerRefusal,
   notAShard,
   parseShard,
   resourceChanges,
@@ -35,6 +37,8 @@ export function* changeResources(state: ClusterState, command: ResourceCommand):
   if ('code' in changes) return refuse(changes.code, changes.message);
   const awaited = changes.some(addsShards) ? awaitedProblem(state) : null;
   if (awaited !== null) return refuse('refused', awaited);
+  const leased = leaseProblem(state, deletedKeys(changes));
+  if (leased !== null) return leased;
   let bytes = 0;
   for (const [i, change] of changes.entries()) {
     if (i > 0) yield;
@@ -49,6 +53,14 @@ export function* changeResources(state: ClusterState, command: ResourceCommand):
   }
   if (command.type === 'deleteResource') return done({ shards: changes[0]?.before?.shards });
   return done('unchangedSince' in command ? countChanges(changes) : { resource: keys[0] });
+}
+
+/** Refuses to delete these resources while one of their workers may have a lease. */
+export function leaseProblem(state: ClusterState, deleted: ReadonlySet<string>): Outcome | null {
+  const refusal = hasFeature(state, 'leasedResources')
+    ? leasedWorkerRefusal(state, deleted, state.timeMs)
+    : null;
+  return refusal && refuse(refusal.code, refusal.message);
 }
 
 function addsShards({ before, after }: ResourceChange): boolean {

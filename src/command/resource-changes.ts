@@ -219,6 +219,10 @@ export function keyOfChange(change: ResourceChange): string {
   return resourceKey(change.action === 'delete' ? change.before : change.after);
 }
 
+export function deletedKeys(changes: readonly ResourceChange[]): Set<string> {
+  return new Set(changes.filter(({ action }) => action === 'delete').map(keyOfChange));
+}
+
 export function countChanges(
   changes: readonly ResourceChange[],
 ): Record<'created' | 'altered' | 'deleted', number> {

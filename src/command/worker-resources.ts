@@ -4,7 +4,7 @@ import { resourceKey, type Resource } from '../../placement/model/index.ts';
 type Constrained = Pick<Resource, 'constraints'>;
 
 export const SHARD_COUNT_ADVICE =
-  'For another number, stop all its workers first, or keys get two owners (docs/guides/services.md#change-the-number-of-shards)';
+  'For another number, stop its workers and delete it (docs/guides/services.md#change-the-number-of-shards)';
 
 export function isForWorkers({ constraints }: Constrained): boolean {
   return hasWorkerLabel(constraints?.brokers);

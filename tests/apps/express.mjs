@@ -4,7 +4,7 @@ import express from 'express';
 import session from 'express-session';
 import { body } from 'express-validator';
 import multer from 'multer';
-import { load, port, read, settings, unload, write } from './store.mjs';
+import { load, port, read, settings, save, write } from './store.mjs';
 
 class Sessions extends session.Store {
   get = (id, done) => done(null, read(id));
@@ -12,7 +12,7 @@ class Sessions extends session.Store {
   destroy = (id, done) => done(write(id, null));
 }
 
-const worker = await joinCluster({ ...settings, ...stateByKey({ load, unload }) });
+const worker = await joinCluster({ ...settings, ...stateByKey({ load, save }) });
 const withList = (request, work) => worker.shardFor(request).state.use(request.params.key, work);
 
 const app = express();

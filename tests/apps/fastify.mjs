@@ -2,9 +2,9 @@ import { PassThrough } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { joinCluster, stateByKey } from 'evenkeel/client';
 import Fastify from 'fastify';
-import { load, port, settings, unload } from './store.mjs';
+import { load, port, settings, save } from './store.mjs';
 
-const worker = await joinCluster({ ...settings, ...stateByKey({ load, unload }) });
+const worker = await joinCluster({ ...settings, ...stateByKey({ load, save }) });
 const withList = (request, work) => worker.shardFor(request).state.use(request.params.key, work);
 
 const app = Fastify();

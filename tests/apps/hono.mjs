@@ -4,9 +4,9 @@ import { serve } from '@hono/node-server';
 import { Hono } from 'hono';
 import { cors } from 'hono/cors';
 import { streamSSE } from 'hono/streaming';
-import { load, port, settings, unload } from './store.mjs';
+import { load, port, settings, save } from './store.mjs';
 
-const worker = await joinCluster({ ...settings, ...stateByKey({ load, unload }) });
+const worker = await joinCluster({ ...settings, ...stateByKey({ load, save }) });
 const withList = (c, work) => worker.shardFor(c.env.incoming).state.use(c.req.param('key'), work);
 
 const app = new Hono().use(cors());

@@ -4,9 +4,9 @@ import { joinCluster, stateByKey } from 'evenkeel/client';
 import { McpServer } from '@modelcontextprotocol/sdk/server/mcp.js';
 import { StreamableHTTPServerTransport } from '@modelcontextprotocol/sdk/server/streamableHttp.js';
 import { z } from 'zod';
-import { load, port, settings, unload } from './store.mjs';
+import { load, port, settings, save } from './store.mjs';
 
-const worker = await joinCluster({ ...settings, ...stateByKey({ load, unload }) });
+const worker = await joinCluster({ ...settings, ...stateByKey({ load, save }) });
 const result = (value) => ({ content: [{ type: 'text', text: JSON.stringify(value) }] });
 
 async function answer(request, response) {

@@ -2,9 +2,9 @@ import { createServer } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { joinCluster, stateByKey } from 'evenkeel/client';
 import { Server } from 'socket.io';
-import { load, port, settings, unload } from './store.mjs';
+import { load, port, settings, save } from './store.mjs';
 
-const worker = await joinCluster({ ...settings, ...stateByKey({ load, unload }) });
+const worker = await joinCluster({ ...settings, ...stateByKey({ load, save }) });
 const server = createServer((_, response) => response.writeHead(worker.ready ? 200 : 503).end());
 worker.serve(server, { resource: 'lists', key: ({ url }) => /[?&]list=([\w-]+)/.exec(url)?.[1] });
 worker.exitOnSignal();

@@ -35,8 +35,8 @@ export function load(key) {
   };
 }
 
-export async function unload(key, { items }, { signal }) {
-  if (SAVES !== 'at unload') return;
+export async function save(key, { items }, { signal }) {
+  if (SAVES !== 'later') return;
   await sleep(300, null, { signal });
   write(key, items);
 }

@@ -133,7 +133,7 @@ describe('both packages in one process', () => {
       import { startTestCluster } from 'evenkeel/testing';
       const cluster = await startTestCluster();
       export const parts: [typeof small.joinCluster, small.AdminClient, small.Router] = [cluster.join, cluster.admin, await cluster.router()];
-      await cluster.join({ id: 'w1', resources: { jobs: { shards: 2 } }, ...small.stateByKey({ load: () => 1, unload() {} }) });
+      await cluster.join({ id: 'w1', resources: { jobs: { shards: 2 } }, ...small.stateByKey({ load: () => 1, save() {} }) });
       type Small = { [M in small.AdminMethod]: [small.AdminParams<M>, small.AdminResult<M>] };
       type Large = { [M in large.AdminMethod]: [large.AdminParams<M>, large.AdminResult<M>] };
       export const swap = (a: Small, b: Large): [Large, Small] => [a, b];`;
@@ -155,8 +155,8 @@ describe('both packages in one process', () => {
     ['small.joinCluster', 'large'],
   ])('%s knows the keys of `stateByKey` from the %s one', (joins, other) => {
     const script = `
-      const unload = (key, { count }) => console.log('saved', key, count);
-      const worker = await ${joins}({ ...options, ...${other}.stateByKey({ load: () => ({ count: 0 }), unload }) });
+      const save = (key, { count }) => console.log('saved', key, count);
+      const worker = await ${joins}({ ...options, ...${other}.stateByKey({ load: () => ({ count: 0 }), save }) });
       while (worker.owns('jobs', 'a') === null) await new Promise((done) => setTimeout(done, 20));
       const foreign = [...'bcdefgh'].find((key) => small.shardOf(key, 2) !== small.shardOf('a', 2));
       const use = (key) => worker.run('jobs', 'a', ({ state }) => state.use(key, (value) => ++value.count));

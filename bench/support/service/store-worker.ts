@@ -1,4 +1,4 @@
-/** A worker process that counts requests by key. It saves a count in Postgres only when it unloads it, and answers with its id. */
+/** A worker process that counts requests by key. It saves a count in Postgres only when `stateByKey` asks, and answers with its id. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -38,7 +38,7 @@ const worker = await joinCluster({
       if (row === undefined) throw new Error('the key has a newer owner');
       return row;
     },
-    unload: (key, { count }, { epoch }) => pool.query(SAVE, [key, epoch, count]),
+    save: (key, { count }, { epoch }) => pool.query(SAVE, [key, epoch, count]),
   }),
 });
 server.on('request', (request, response) => {

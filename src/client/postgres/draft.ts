@@ -116,9 +116,7 @@ export class Drafts<Document> {
       if (isDeleted && alarmAtMs !== null) throw invalid('setAlarm: a deleted document cannot have an alarm');
       return {
         result,
-        content: isDeleted
-          ? null
-          : { json: jsonOf(document, stored, { resource, key }), alarmAtMs, isOwn: true },
+        content: isDeleted ? null : { ...jsonOf(document, stored, { resource, key }), alarmAtMs },
         // A closure made here would keep the document alive until the write has ended.
         onStored: callbacks.length === 0 ? null : this.#callAll.bind(this, key, callbacks),
       };
@@ -131,7 +129,7 @@ export class Drafts<Document> {
   #emptyJson(key: string): string {
     const { resource, options } = this.#parts;
     const { empty } = options;
-    return empty === undefined ? '{}' : jsonOf(empty(key, resource), null, { resource, key });
+    return empty === undefined ? '{}' : jsonOf(empty(key, resource), null, { resource, key }).json;
   }
 
   async #watch<T>(key: string, returned: T | Promise<T>, aborted: LazySignal): Promise<T> {

@@ -7,7 +7,10 @@ const UNREADABLE = /\0|\p{Surrogate}/u;
 /** A number with up to 15 digits and a short exponent always survives as a double. */
 const LONG_NUMBER = /\d[\d.]{15}|\d[eE][+-]?\d{3}/;
 const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
-const NO_NUMBERS: ReadonlySet<number> = new Set();
+const NO_NUMBERS: Rounded = new Map();
+
+/** The stored spelling of each number that `JSON.parse` has rounded. It is `null` if different stored numbers have become that one. */
+type Rounded = ReadonlyMap<number, string | null>;
 
 /** What is wrong with a value. The path is completed on the way out, so that a sound document needs none. */
 interface Problem {
@@ -18,21 +21,20 @@ interface Problem {
 interface Search {
   /** The JSON that the document was made from. Text that it already has is kept. */
   readonly before: string;
-  /** What `JSON.parse` has made of the numbers that it could not hold. */
-  readonly rounded: ReadonlySet<number>;
+  readonly rounded: Rounded;
   /** Whether texts are checked too. That costs much, so it is done only if the JSON has an escape. */
   readonly readsTexts: boolean;
   readonly parents: object[];
 }
 
-/** @param stored - what the document was made from, if anything */
+/** @param stored - what the document was made from, if anything. Its numbers keep their digits. */
 export function jsonOf(
   document: unknown,
   stored: Content | null,
   about: { resource: string; key: string },
-): string {
+): Pick<Content, 'json' | 'isExact'> {
   const before = stored?.json ?? '';
-  const rounded = stored?.isOwn === true || !LONG_NUMBER.test(before) ? NO_NUMBERS : roundedIn(before);
+  const rounded = stored?.isExact === true || !LONG_NUMBER.test(before) ? NO_NUMBERS : roundedIn(before);
   const check = (readsTexts: boolean): void => {
     const problem = findProblem(document, '', { before, rounded, readsTexts, parents: [] });
     if (problem === null) return;
@@ -43,7 +45,8 @@ export function jsonOf(
   check(false);
   const json = JSON.stringify(document);
   if (json.includes('\\u')) check(true);
-  return json;
+  if (rounded.size === 0) return { json, isExact: true };
+  return { json: json.replace(STRING_OR_NUMBER, (token) => rounded.get(Number(token)) ?? token) };
 }
 
 function findProblem(given: unknown, name: string | number, search: Search): Problem | null {
@@ -61,8 +64,8 @@ function findProblem(given: unknown, name: string | number, search: Search): Pro
   if (typeof value === 'boolean') return null;
   if (typeof value === 'bigint') return found('a BigInt');
   if (typeof value !== 'number') return found(value === undefined ? 'undefined' : `a ${typeof value}`);
-  if (search.rounded.has(value))
-    return found('a stored number that JavaScript would round: store it as a string');
+  if (search.rounded.get(value) === null)
+    return found('a stored number that JavaScript cannot tell from another: store it as a string');
   return Number.isFinite(value) ? null : found(String(value));
 }
 
@@ -102,11 +105,18 @@ function hasToJson(value: unknown): value is { toJSON(name: string): unknown } {
   return mayHave && typeof (value as { toJSON?: unknown }).toJSON === 'function';
 }
 
-function roundedIn(json: string): Set<number> {
-  const rounded = new Set<number>();
-  for (const [token] of json.matchAll(STRING_OR_NUMBER))
-    if (!token.startsWith('"') && digitsOf(token) !== digitsOf(String(Number(token))))
-      rounded.add(Number(token));
+function roundedIn(json: string): Rounded {
+  const spellings = new Map<number, string>();
+  const rounded = new Map<number, string | null>();
+  for (const [token] of json.matchAll(STRING_OR_NUMBER)) {
+    if (token.startsWith('"')) continue;
+    const [value, digits] = [Number(token), digitsOf(token)];
+    const first = spellings.get(value) ?? token;
+    spellings.set(value, first);
+    // A number that has become 0 could not be told from the zeros that an edit writes.
+    if (digitsOf(first) !== digits || (value === 0 && digits !== '')) rounded.set(value, null);
+    else if (digits !== digitsOf(String(value)) && !rounded.has(value)) rounded.set(value, token);
+  }
   return rounded;
 }
 

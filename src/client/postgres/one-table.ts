@@ -19,6 +19,25 @@ export function reachedSql(documents: string): string {
 export class OneTable {
   #first: string | null = null;
   #other: string | null = null;
+  /** What the latest check has reached, once any has passed. */
+  #checked: string | null = null;
+
+  /**
+   * Like `note`, for the store's check. That runs for no caller, so if it reaches another table than before, the database has
+   * moved, and the worker ends. A pool that depends on the caller must not end it: the next process would trust that pool again.
+   */
+  noteCheck(reached: string): void {
+    const before = this.#checked;
+    // A restart cures neither a view nor row-level security, so the worker ends only once those are gone.
+    if (before !== null && reached !== before && reached.startsWith('table ')) {
+      this.#other ??= reached;
+      const message = `the pool has led to the ${before} and now leads to the ${reached}, so this worker ends, and must be started again`;
+      throw new EvenkeelError('invalid_argument', message, { reason: 'rows_differ', endsWorker: true });
+    }
+    if (before !== null) this.#checked = reached;
+    this.note(reached);
+    this.#checked = reached;
+  }
 
   /** Takes the result of `reachedSql`, and throws unless the store may go on. */
   note(reached: string): void {

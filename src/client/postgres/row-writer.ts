@@ -151,7 +151,7 @@ function writtenBy({ content }: Write, { version, json = null, alarm = null }: W
   return {
     json: json ?? content.json,
     alarmAtMs: alarm === null ? null : Number(alarm),
-    isOwn: json === null,
+    isExact: json === null && content.isExact === true,
     version,
   };
 }

@@ -18,8 +18,8 @@ export interface Content {
   readonly json: string;
   /** When the alarm is due, ms since 1970. */
   readonly alarmAtMs: number | null;
-  /** Whether this worker has made the JSON, which then has no number that JavaScript would round. */
-  readonly isOwn?: boolean;
+  /** Whether the JSON is known to have no number that JavaScript would round. */
+  readonly isExact?: boolean;
 }
 
 export interface Row extends Content {

@@ -1,3 +1,4 @@
+import { AsyncResource } from 'node:async_hooks';
 import { createSystemClock } from '../../platform/clock.ts';
 import { Semaphore } from '../../platform/semaphore.ts';
 import { checkOptions } from '../connecting/option-checks.ts';
@@ -69,10 +70,11 @@ export function postgresStore<Document = Record<string, unknown>>(
   /** The alarms of each resource of each worker. A test may give one store to several workers. */
   const alarmsBy = new WeakMap<object, Alarms<Document>>();
   return {
-    async check() {
+    // A heartbeat may run in the async context of a request, by which the pool could choose its database.
+    check: AsyncResource.bind(async () => {
       await checkTables(pool, { schema, reports, oneTable, through: connections });
       await groupCommit.lookIfDue();
-    },
+    }),
     onActivate(shard) {
       const { resource } = shard;
       const rows = rowsOf(resource);

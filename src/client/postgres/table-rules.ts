@@ -10,6 +10,10 @@ export interface Findings {
 }
 
 const OTHER_SLOTS = `pg_get_replication_slots() WHERE plugin <> 'pgoutput'`;
+// Publications are read from the catalogs, because `pg_get_publication_tables` waits for the lock of each published table.
+const PUBLISHES_ALL = 'pg_publication WHERE puballtables';
+/** `refobjid` is a published schema. Before PostgreSQL 15, the catalog does not exist. */
+const PUBLISHED_SCHEMAS = `pg_depend WHERE classid = to_regclass('pg_catalog.pg_publication_namespace')`;
 
 /** The signature comes first, so that a slot that appears during the statement cannot be in it without being found. */
 export function findRulesSql(documents: string): string {
@@ -25,7 +29,7 @@ export function noRulesSql(documents: string, { signature, kind }: Findings): st
 }
 
 /**
- * `pg_depend` has a row for each trigger, constraint, index, rewrite rule, policy, generated column and partition of a table.
+ * `pg_depend` has a row for each trigger, constraint, index, rewrite rule, policy, generated column, publication and partition of a table.
  * A publication of a whole schema or database has none, and neither has a slot. The rows are sorted, because their order
  * would otherwise change with the plan.
  */
@@ -33,7 +37,7 @@ function signatureSql(documents: string): string {
   const oid = `'${documents}'::regclass::oid`;
   return `hashtextextended(concat(row_security_active(${oid}),
     ARRAY(SELECT objid FROM pg_depend WHERE refclassid = 'pg_class'::regclass::oid AND refobjid = ${oid} ORDER BY objid),
-    ARRAY(SELECT pg_get_publication_tables(pubname::text) FROM pg_publication),
+    ARRAY(SELECT true FROM ${PUBLISHES_ALL}), ARRAY(SELECT refobjid FROM ${PUBLISHED_SCHEMAS} ORDER BY refobjid),
     ARRAY(SELECT datoid FROM ${OTHER_SLOTS})), '0')`;
 }
 
@@ -50,6 +54,7 @@ function rulesSql(documents: string): string {
       AND (row_security_active(part.oid) OR relhasrules OR relchecks > 0 OR ${has('pg_trigger WHERE tgrelid = part.oid')}
         OR ${has(`pg_attribute WHERE attrelid = part.oid AND attgenerated <> '' AND NOT attisdropped`)}
         OR ${has('pg_index WHERE indrelid = part.oid AND (indisunique OR indisexclusion) AND NOT indisprimary')}
-        OR ${has('pg_publication, pg_get_publication_tables(pubname::text) WHERE relid = part.oid')}
+        OR ${has(PUBLISHES_ALL)} OR ${has(`${PUBLISHED_SCHEMAS} AND refobjid = part.relnamespace`)}
+        OR ${has('pg_publication_rel WHERE prrelid = part.oid OR prrelid IN (SELECT pg_partition_ancestors(part.oid))')}
         OR ${has(`${OTHER_SLOTS} AND datoid = (SELECT oid FROM pg_database WHERE datname = current_database())`)})`;
 }

@@ -120,7 +120,7 @@ export async function checkTables(
     const message = `the store's tables are in the schema ${found}, although the search_path begins with ${expected}, so they may belong to another environment. Name the right schema in the option schema`;
     throw new EvenkeelError('invalid_argument', message, { reason: 'other_schema', schema: found });
   }
-  oneTable.note(reached);
+  oneTable.noteCheck(reached);
   if (timeout === '0' && Boolean(fieldOf(fieldOf(pool, 'options'), 'query_timeout')))
     reports.warn(
       'no_statement_timeout',

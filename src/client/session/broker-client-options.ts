@@ -148,6 +148,11 @@ export interface BrokerClientHandlers {
   onRefused?: (error: EvenkeelError) => void;
   /** An attempt to connect or register has failed for a reason that may pass. The client tries again. */
   onRetry?: (error: EvenkeelError) => void;
+  /**
+   * The cluster has ended the registration, as by an eviction. The client keeps its lease until the promise resolves or the
+   * lease runs out, and then registers again.
+   */
+  onEnding?: () => Promise<void>;
   /** Another process has registered as this broker. The client has stopped for good. */
   onReplaced?: () => void;
 }

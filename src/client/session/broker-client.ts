@@ -128,6 +128,7 @@ export class BrokerClient {
         handlers.onRegistered?.(incarnation, resumed, revision);
         if (sharesAddressWith !== undefined) handlers.onSharedAddress?.(sharesAddressWith);
       },
+      onEnding: () => handlers.onEnding?.(),
       onReplaced: () => {
         this.stop();
         handlers.onReplaced?.();

@@ -27,6 +27,8 @@ interface RegistrarOptions extends Pick<
   readonly isCurrent: (connection: BrokerConnection) => boolean;
   /** Called synchronously with the change of state, so that no row is handled in between. */
   readonly onRegistered: (answer: BrokerAnswers['register'], resumed: boolean) => void;
+  /** Called when the cluster has ended the registration. The lease stays valid until the promise resolves, or runs out. */
+  readonly onEnding?: () => Promise<void> | undefined;
   /** Called when another process has registered as this broker. */
   readonly onReplaced: () => void;
   /** Called with an error after which the broker must not try to register again. */
@@ -253,6 +255,8 @@ export class Registrar {
         this.#end();
         return this.register(connection);
       case 'register':
+        await this.#options.onEnding?.();
+        if (!isCurrent(connection)) return null;
         this.#end();
         return this.register(connection);
       case 'sendInventory':

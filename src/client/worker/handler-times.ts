@@ -14,6 +14,8 @@ export interface WorkerTimes {
   readonly saveMs: number;
   /** The longest time from the start of a hand-over until the worker has given the shard up. */
   readonly releaseMs: number;
+  /** The longest time that the hand-overs of a stop need, with the preparation of the next owners. */
+  readonly departMs: number;
   /** The default time limit of `close`. */
   readonly closeMs: number;
 }
@@ -21,6 +23,7 @@ export interface WorkerTimes {
 export function timesOf<Name extends string, State>(options: WorkerOptions<Name, State>): WorkerTimes {
   const { prepareMs = 10_000, activateMs = 60_000, handOverMs = 5_000, saveMs = 5_000 } = options;
   const releaseMs = handOverMs + (options.onDeactivate ? saveMs : 0);
-  const closeMs = Math.max(CLOSE_MS.least, (options.onPrepare ? prepareMs : 0) + releaseMs + CLOSE_MS.spare);
-  return { prepareMs, activateMs, handOverMs, saveMs, releaseMs, closeMs };
+  const departMs = (options.onPrepare ? prepareMs : 0) + releaseMs;
+  const closeMs = Math.max(CLOSE_MS.least, departMs + CLOSE_MS.spare);
+  return { prepareMs, activateMs, handOverMs, saveMs, releaseMs, departMs, closeMs };
 }

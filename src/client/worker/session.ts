@@ -4,7 +4,7 @@ import { EvenkeelError, type ErrorCode } from '../../errors.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { counted } from '../../platform/text/counted.ts';
 import { unawaited } from '../../platform/unawaited.ts';
-import { within } from '../../platform/waits.ts';
+import { sleep, within } from '../../platform/waits.ts';
 import { SERVICE_ADDRESS, type Registration, type StoreCheckMessage } from '../../protocol/index.ts';
 import { tooLate } from '../begun.ts';
 import { BrokerClient } from '../session/broker-client.ts';
@@ -38,6 +38,7 @@ import { timesOf } from './handler-times.ts';
 const DEFAULT_JOIN_MS = 10_000;
 /** How long a closing worker waits for a connection before it ends its shards by itself, ms. */
 const RECONNECT_MS = 500;
+const IDLE_POLL_MS = 50;
 /** A timer that fires this late shows that the event loop was blocked, ms. */
 const BLOCKED_MS = 250;
 /**
@@ -97,6 +98,9 @@ export class WorkerSession<Name extends string, State> {
   readonly #dangerTimer: ResettableTimer;
   /** The last error since the last successful heartbeat. */
   #trouble: EvenkeelError | null = null;
+  #leaving: Promise<void> | null = null;
+  /** Why the worker has begun to close by itself. */
+  #fatal: EvenkeelError | null = null;
   #isCreating = false;
   #hadLease = false;
   #cannotLoadKeys = false;
@@ -114,7 +118,8 @@ export class WorkerSession<Name extends string, State> {
     this.#leaseTimer = new ResettableTimer(this.connecting.clock);
     this.#reserveTimer = new ResettableTimer(this.connecting.clock);
     this.#dangerTimer = new ResettableTimer(this.connecting.clock);
-    this.#check = options.check ? new StoreCheck(this.connecting.clock, options.check.bind(options)) : null;
+    const check = options.check?.bind(options);
+    this.#check = check ? new StoreCheck(this.connecting.clock, check, (cause) => this.#endFor(cause)) : null;
     this.#client = new BrokerClient({
       ...this.connecting,
       random: options.random,
@@ -154,6 +159,7 @@ export class WorkerSession<Name extends string, State> {
           this.#update([]);
           if (this.#trouble?.retriable !== false) this.#trouble = error;
         },
+        onEnding: () => this.#saveOnLease(),
         onReplaced: () => this.#replaced(),
       },
     });
@@ -283,7 +289,7 @@ export class WorkerSession<Name extends string, State> {
    * one last save.
    */
   async close(timeoutMs: number | undefined, saveForMs = 0): Promise<void> {
-    if (this.#phase.name !== 'stopped') await this.#leave(timeoutMs, saveForMs);
+    if (this.#phase.name !== 'stopped') await (this.#leaving ??= this.#leave(timeoutMs, saveForMs));
     await this.#shards.idle();
   }
 
@@ -301,32 +307,27 @@ export class WorkerSession<Name extends string, State> {
 
   async #leave(givenMs: number | undefined, saveForMs: number): Promise<void> {
     const { clock } = this.connecting;
-    const { releaseMs, closeMs } = timesOf(this.options);
+    const { releaseMs, departMs, closeMs } = timesOf(this.options);
     const timeoutMs = givenMs ?? closeMs;
     const endMs = clock.now() + timeoutMs;
     const lastSaveAtMs = clock.now() + Math.max(saveForMs, timeoutMs + releaseMs + 100);
     const earlierFailure = this.monitor.lastFailedSave;
-    let isExtended = false;
     const quiesce = (): boolean => {
       const isOverdue = this.#phase.name === 'closing' && timeoutMs > 0 && clock.now() >= endMs;
-      // The default time is extended for shards that wait for the saves of others, since they are served meanwhile.
-      if (isOverdue && givenMs === undefined && this.#shards.isDeparting) {
-        isExtended = true;
-        return false;
-      }
-      const left = isOverdue && !isExtended ? this.shards().length : 0;
+      const left = isOverdue ? this.shards().length : 0;
       if (left > 0) this.monitor.report(cutShort(left, timeoutMs));
-      this.#enter('quiescing');
-      this.#shards.quiesce();
+      this.#quiesce();
       return this.#shards.isIdle || clock.now() >= lastSaveAtMs;
     };
-    this.#shards.close({ endMs: lastSaveAtMs, mayTakeTurns: givenMs === undefined });
+    this.#shards.close(lastSaveAtMs, timeoutMs - departMs);
     this.#enter('closing');
-    // If no node is reachable, the worker ends its shards early. They could not move anyway, and the saves
-    // need what is left of the lease.
-    const alone = clock.setTimeout(() => {
-      if (!this.#client.isReady && this.options.onDeactivate !== undefined) quiesce();
-    }, RECONNECT_MS);
+    const alone = new ResettableTimer(clock);
+    const watchNodes = (connectedAtMs: number): void => {
+      const atMs = this.#client.isReady ? clock.now() : connectedAtMs;
+      if (clock.now() - atMs >= RECONNECT_MS) this.#saveAlone();
+      else alone.set(() => watchNodes(atMs), RECONNECT_MS / 10);
+    };
+    watchNodes(clock.now());
     try {
       // `quiesceMs` is unlimited, since each shard has its own time limits, and `quiesce` ends the wait for
       // the saves of `stateByKey`.
@@ -335,12 +336,22 @@ export class WorkerSession<Name extends string, State> {
       if (!(error instanceof EvenkeelError)) throw error;
       this.monitor.report(error);
     } finally {
-      clock.clearTimeout(alone);
+      alone.clear();
       // Entering `stopped` drops the keys that are still unsaved, and reports them as lost.
       this.#enter('stopped');
       const { lastFailedSave } = this.monitor;
-      this.stop(lastFailedSave === earlierFailure ? null : lastFailedSave);
+      this.stop(lastFailedSave === earlierFailure ? this.#fatal : lastFailedSave);
     }
+  }
+
+  /** Ends the shards of a closing worker whose nodes are away. They could not move anyway, and the saves need what is left of the lease. */
+  #saveAlone(): void {
+    if (this.#phase.name === 'closing' && this.options.onDeactivate !== undefined) this.#quiesce();
+  }
+
+  #quiesce(): void {
+    this.#enter('quiescing');
+    this.#shards.quiesce();
   }
 
   #enter(name: 'closing' | 'quiescing' | 'stopped'): void {
@@ -403,7 +414,7 @@ export class WorkerSession<Name extends string, State> {
     this.#trouble = null;
     this.#leaseTimer.set(() => this.#expiring(this.connecting.clock.now() - dueAtMs), usableMs);
     this.#dangerTimer.set(
-      () => this.#shards.saveChanges(),
+      () => this.#inDanger(),
       Math.max(0, this.#client.leaseLeftMs - leaseMs * LEASE_RESERVE.inDanger),
     );
     this.#reserveTimer.set(
@@ -411,7 +422,18 @@ export class WorkerSession<Name extends string, State> {
       this.#client.leaseLeftMs - leaseMs * LEASE_RESERVE.atOnce,
     );
     this.#update([]);
-    this.#shards.leaseRenewed();
+  }
+
+  /** Ends the shards of an evicted worker. Their next owners wait for its lease, so it can save until that is over. */
+  async #saveOnLease(): Promise<void> {
+    this.#leaseTimer.clear();
+    this.#update('all');
+    while (this.#client.hasLease() && !this.#shards.isIdle) await sleep(this.connecting.clock, IDLE_POLL_MS);
+  }
+
+  #inDanger(): void {
+    this.#saveAlone();
+    this.#shards.saveChanges();
   }
 
   #expiring(lateMs: number): void {
@@ -458,6 +480,15 @@ export class WorkerSession<Name extends string, State> {
     if (this.#phase.name === 'joining') {
       if (!error.retriable && !PASSING.has(error.code)) this.#phase.reject(error);
     } else if (isNew && this.#phase.name !== 'stopped') this.monitor.report(error);
+  }
+
+  /** Closes the worker in good order, since it may have values for another store. */
+  #endFor(cause: EvenkeelError): void {
+    if (this.#phase.name !== 'member') return;
+    this.#fatal = cause;
+    this.monitor.report(cause);
+    this.#leaving = this.#leave(undefined, 0);
+    unawaited(this.#leaving);
   }
 
   #replaced(): void {

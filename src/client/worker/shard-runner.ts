@@ -87,16 +87,7 @@ export class ShardRunner<Name extends string, State> {
   }
 
   get hasUnsaved(): boolean {
-    return this.#heldKeys.some(({ unsaved }) => unsaved.length > 0);
-  }
-
-  /** How many values of `stateByKey` are unsaved, and neither fail nor stall. */
-  get savableKeys(): number {
-    return this.#heldKeys.reduce((sum, { savableKeys }) => sum + savableKeys, 0);
-  }
-
-  get isSaving(): boolean {
-    return this.#ownership?.isSaving === true;
+    return this.heldKeys.some(({ unsaved }) => unsaved.length > 0);
   }
 
   /**
@@ -174,7 +165,7 @@ export class ShardRunner<Name extends string, State> {
   /** Ends the shard gracefully while the lease runs out. Its requests get only `requestsMs` to finish. */
   hurry(requestsMs: number): void {
     this.serve(null);
-    for (const keys of this.#heldKeys) keys.hurry();
+    for (const keys of this.heldKeys) keys.hurry();
     this.#ownership?.hurry(requestsMs);
     this.#saver?.hurry(requestsMs);
   }
@@ -184,12 +175,12 @@ export class ShardRunner<Name extends string, State> {
   }
 
   saveChanges(): void {
-    for (const keys of this.#heldKeys) keys.saveChanges();
+    for (const keys of this.heldKeys) keys.saveChanges();
   }
 
   /** Gives up the values of `stateByKey` that fail to be saved, as an operator has asked. */
   discardUnsaved(): void {
-    for (const keys of this.#heldKeys) keys.discard();
+    for (const keys of this.heldKeys) keys.discard();
   }
 
   /**
@@ -218,7 +209,7 @@ export class ShardRunner<Name extends string, State> {
     this.#saver?.interrupt();
   }
 
-  get #heldKeys(): HeldKeys[] {
+  get heldKeys(): HeldKeys[] {
     return [...(this.#saver?.heldKeys ?? []), ...(this.#ownership?.heldKeys ?? []), ...this.#kept.held];
   }
 

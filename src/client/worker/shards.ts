@@ -131,7 +131,7 @@ export class WorkerShards<Name extends string, State> {
   get isIdle(): boolean {
     return (
       this.#options.monitor.openOwnerships === 0 &&
-      ![...this.#runners.values()].some(({ keepsKeys }) => keepsKeys)
+      ![...this.#runners.values()].some((runner) => runner.keepsKeys && runner.hasUnsaved)
     );
   }
 
@@ -178,11 +178,6 @@ export class WorkerShards<Name extends string, State> {
 
   get hasSavedKeys(): boolean {
     return this.#saves.hasSaved;
-  }
-
-  /** Whether a stopping worker still serves shards that are waiting for their turn to save. */
-  get isDeparting(): boolean {
-    return this.#departure?.isUnderWay === true;
   }
 
   /** When a load last returned a value, for any resource. */
@@ -241,11 +236,7 @@ export class WorkerShards<Name extends string, State> {
   }
 
   unsaved(): UnsavedMessage | null {
-    return unsavedReport(
-      this.#pendingSaves(),
-      this.#departure?.later ?? this.#keptWithoutStore(),
-      this.#saves,
-    );
+    return unsavedReport(this.#pendingSaves(), this.#staying(), this.#saves);
   }
 
   /** Saves what `stateByKey` has only in memory, because the lease is in danger. */
@@ -282,41 +273,34 @@ export class WorkerShards<Name extends string, State> {
    * Stops loading the shards that arrive from now on, since they will soon move on. A worker with `onPrepare`
    * still loads them, because their next move may take long.
    *
-   * @param options `endMs` is when the keys that are still unsaved will be given up.
+   * @param endMs When the keys that are still unsaved will be given up.
+   * @param stayMs How long the shards may stay while their keys are saved.
    */
-  close({ endMs, mayTakeTurns }: { readonly endMs: number; readonly mayTakeTurns: boolean }): void {
-    const { clock, client, handOverMs, handlers } = this.#options;
+  close(endMs: number, stayMs: number): void {
+    const { clock, client, handlers } = this.#options;
     this.#isClosing = this.#preparations === null;
     if (handlers.onDeactivate === undefined) return;
+    this.#saves.noteStop(endMs);
     this.#departure = new Departure({
       clock,
-      handOverMs,
-      endMs,
-      saves: this.#saves,
-      shards: this.#runners,
-      takesTurns: mayTakeTurns && this.#preparations === null,
-      isConnected: () => client.isReady,
-      onAloneChange: () => this.update(this.#permission, 'all'),
-      onChange: () => client.beatNow(),
+      keys: () => [...this.#runners.values()].flatMap(({ heldKeys }) => heldKeys),
+      limitMs: stayMs,
+      onReady: () => client.beatNow(),
     });
     // The cluster must know which shards stay before it hears of the stop.
-    if (this.#departure.later.size > 0) client.beatNow();
+    if (this.#departure.keepsShards) client.beatNow();
   }
 
   /** Ends every ownership gracefully, and begins no new one. */
   quiesce(): void {
     if (this.#isQuiescing) return;
     this.#isQuiescing = true;
-    this.#departure?.letAllGo();
+    this.#departure?.stop();
     this.update(this.#permission, 'all');
   }
 
   stop(): void {
     this.#departure?.stop();
-  }
-
-  leaseRenewed(): void {
-    this.#departure?.noteAnswer();
   }
 
   /** Sends what could not be sent while the worker had no connection. */
@@ -332,10 +316,12 @@ export class WorkerShards<Name extends string, State> {
   }
 
   /**
-   * While the `check` fails, returns the shards that have unsaved values. They stay here, because a
-   * hand-over could not save them.
+   * Returns the shards that should not move yet: all of a stopping worker that still saves. While the `check` fails, they are
+   * those with unsaved values, because a hand-over could not save them.
    */
-  #keptWithoutStore(): string[] {
+  #staying(): string[] {
+    if (this.#departure !== null)
+      return this.#departure.keepsShards ? this.measured().map(({ shard }) => shard) : [];
     const { error, hasValues = false } = this.#options.check?.report(this.valueAtMs) ?? {};
     if (error === undefined || hasValues) return [];
     return [...this.#runners].flatMap(([id, { hasUnsaved }]) => (hasUnsaved ? id : []));
@@ -360,11 +346,8 @@ export class WorkerShards<Name extends string, State> {
   #serveIfActive(id: string, row: WatchedAssignment, table: Table<Name, State>): void {
     const runner = this.#runners.get(id);
     runner?.noteLed(row, true);
-    // A closing worker takes on no new ownership, but goes on with one that it has served before, and with a
-    // shard whose move was called off for its saves.
-    const isKept = runner !== undefined && (runner.hasServed(row.epoch) || runner.pendingSaves !== null);
-    const mustSave = this.#isQuiescing || this.#departure?.isAlone === true;
-    const mayStart = !mustSave && (!this.#isClosing || isKept);
+    // A closing worker takes on no new ownership, but goes on with one that it has served before.
+    const mayStart = !this.#isQuiescing && (!this.#isClosing || runner?.hasServed(row.epoch) === true);
     if (row.state === 'active' && mayStart) this.#ensureRunner(row, table).serve(row.epoch);
     else runner?.serve(null);
   }
@@ -490,7 +473,7 @@ export class WorkerShards<Name extends string, State> {
         isInDoubt: () =>
           this.#awaitsCheck ||
           table.keyLoads.isInDoubt ||
-          (this.#saves.isUnproven && this.#pendingSaves().next().done !== true),
+          (this.#saves.isUnproven && [...this.#runners.values()].some(({ hasUnsaved }) => hasUnsaved)),
         activateMs,
         handlers,
         monitor,

@@ -1,4 +1,5 @@
 import { TIMES } from '../../../placement/service/times.ts';
+import { EvenkeelError } from '../../errors.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import type { StoreCheckMessage } from '../../protocol/index.ts';
@@ -15,13 +16,16 @@ export class StoreCheck {
   hasPassed = false;
   readonly #clock: Clock;
   readonly #check: () => unknown;
+  readonly #onFatal: (cause: EvenkeelError) => void;
   /** When the newest call began, while that call is open. */
   #openSinceMs: number | null = null;
   /** When the first call since the last pass began. */
   #triedSinceMs: number | null = null;
   #error = NO_ANSWER;
 
-  constructor(clock: Clock, check: () => unknown) {
+  /** @param onFatal Called if the check says that only a new process can use the store. */
+  constructor(clock: Clock, check: () => unknown, onFatal: (cause: EvenkeelError) => void) {
+    this.#onFatal = onFatal;
     this.#clock = clock;
     this.#check = check;
   }
@@ -60,6 +64,7 @@ export class StoreCheck {
       }
     } catch (cause) {
       this.#error = reportedErrorOf(cause);
+      if (cause instanceof EvenkeelError && cause.data['endsWorker'] === true) this.#onFatal(cause);
     }
     if (this.#openSinceMs === beganAtMs) this.#openSinceMs = null;
   }

@@ -93,11 +93,18 @@ export class Leases {
       timings,
     } = this.#options;
     const leasedUntilMs = leasedUntil(state, nowMs, timings);
+    // An evicted worker saves its keys until its lease ends, so no next owner may load them earlier.
+    const savesOnLease = (id: string): boolean => {
+      const row = state.brokers.get(id);
+      return row?.evicted === 'operator' && !keepsRecords(row);
+    };
     return {
       leasedUntilMs,
       leaderLeasedUntilMs: this.restartLoops.leases(state, shards),
       nonExclusive: new Set(
-        [...leasedUntilMs.keys()].filter((id) => this.liveness.understandsNonExclusive(id)),
+        [...leasedUntilMs.keys()].filter(
+          (id) => this.liveness.understandsNonExclusive(id) && !savesOnLease(id),
+        ),
       ),
       confirmsReads: new Set(
         leasedUntilMs.size === 0

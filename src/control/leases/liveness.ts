@@ -1,15 +1,9 @@
 import type { Broker } from '../../../placement/model/index.ts';
-import { keepsRecords } from '../../command/index.ts';
+import { keepsRecords, LONG_LEASE_FACTOR, oldLeaseEndMs, replacedLeaseEndMs } from '../../command/index.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { SessionParams, SessionRef } from '../../node/index.ts';
 import type { BrokerRow, StateView } from '../../state/index.ts';
-import {
-  freeAtMs,
-  LONG_LEASE_FACTOR,
-  longestSilenceUntilFreeMs,
-  usualWaitMs,
-  type LeaseRecord,
-} from './long-leases.ts';
+import { leaseLengths, longestSilenceUntilFreeMs, usualWaitMs, type LeaseRecord } from './long-leases.ts';
 import { leaseWithMarginsMs, type BrokerTimings } from './timings.ts';
 
 export function isOlderSession(a: SessionRef, b: SessionRef): boolean {
@@ -353,16 +347,10 @@ export function leasedUntil(
  * passed.
  */
 export function leaseEndMs(row: BrokerRow, timings: BrokerTimings, state: LeaseRecord): number {
-  const gone = row.lifecycle === 'down' || row.lifecycle === 'left';
-  // A process that has stopped has ended only its own lease. The process that it replaced may still have a
-  // lease, which the code below checks.
-  if (gone && row.shutdown !== 'stopped' && row.leaseOver !== true)
-    return freeAtMs(row.downSinceMs ?? row.registeredAtMs, timings, state);
-  return earlierLeaseEndMs(row, timings, state);
+  return oldLeaseEndMs(row, leaseLengths(timings, state));
 }
 
 /** Returns until when a process that the broker's present one has replaced may serve on its lease. */
 export function earlierLeaseEndMs(row: BrokerRow, timings: BrokerTimings, state: LeaseRecord): number {
-  const { earlierHeardAtMs = row.registeredAtMs } = row;
-  return earlierHeardAtMs === 0 ? 0 : freeAtMs(earlierHeardAtMs, timings, state);
+  return replacedLeaseEndMs(row, leaseLengths(timings, state));
 }

@@ -1,15 +1,10 @@
 // A Raft leader that lacks CPU answers heartbeats late, so it grants longer leases and asks for fewer
 // heartbeats. Before it does, it writes to the log until when long leases may run. So every later leader
 // waits them out, and they end without another entry.
-import type { CommandOf } from '../../command/index.ts';
+import { freeAfter, LONG_LEASE_FACTOR, type CommandOf } from '../../command/index.ts';
 import type { StateView } from '../../state/index.ts';
 import { silenceUntilFreeMs, type BrokerTimings } from './timings.ts';
 
-/**
- * A long lease is at most this many times the usual length. The leader also waits this many times as long for
- * a silent broker.
- */
-export const LONG_LEASE_FACTOR = 3;
 /** One entry lets the leader grant the longest leases for the duration of this many usual leases. */
 const RENEW_AFTER_LEASES = 2;
 
@@ -28,8 +23,12 @@ export function longestSilenceUntilFreeMs(timings: BrokerTimings, state: Partial
 
 /** Returns until when a broker that was last heard at `heardAtMs` may serve shards. Both are cluster time, ms. */
 export function freeAtMs(heardAtMs: number, timings: BrokerTimings, state: LeaseRecord): number {
-  const longMs = Math.min(heardAtMs + longestSilenceUntilFreeMs(timings, state), state.longLeasesUntilMs);
-  return Math.max(heardAtMs + usualWaitMs(timings, state), longMs);
+  return freeAfter(heardAtMs, leaseLengths(timings, state));
+}
+
+/** Returns the lengths that the log states, or this node's own where they are longer. */
+export function leaseLengths(timings: BrokerTimings, state: LeaseRecord): Required<LeaseRecord> {
+  return { longestLeaseMs: usualWaitMs(timings, state), longLeasesUntilMs: state.longLeasesUntilMs };
 }
 
 /** Returns the longest time that the shards of a broker would wait if the broker fell silent now, ms. */

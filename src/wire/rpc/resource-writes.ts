@@ -3,7 +3,9 @@ import { mapOf, resourceEvent, resourceRow, withMinInSyncAdvice } from '../../..
 import {
   commandProblem,
   countChanges,
+  deletedKeys,
   keyOfChange,
+  leasedWorkerRefusal,
   resourceChanges,
   type ResourceCommand,
   type ResourcePatch,
@@ -64,6 +66,7 @@ async function dryRun(
     commandProblem(command) ??
     (await inTurns(resourceChanges(state, command), context.clock, RESOURCES_PER_TURN));
   if ('code' in found) throw errorOf({ ok: false, revision, error: found });
+  await refuseIfLeased(context, deletedKeys(found));
   const items = found.map((change): ResourceChangeItem => {
     const { action, before, after } = change;
     return { action, resource: keyOfChange(change), before: before && resourceRow(before), after };
@@ -73,6 +76,14 @@ async function dryRun(
     .map(({ resource, after }) => ({ resource, after: after && { ...after, labels: {} } }));
   const preview = placing.length > 0 && (await previewIfAsked(context, asked, { changes: placing }));
   return { revision, ...(isOfMany(command) && countChanges(found)), changes: items, ...preview };
+}
+
+/** The state has the time of the last entry, so only the Raft leader knows whether a lease has run out since. */
+async function refuseIfLeased(context: RpcContext, deleted: ReadonlySet<string>): Promise<void> {
+  if (deleted.size === 0) return;
+  const nowMs = z.int().parse(await context.askLeader('cluster.time', {}));
+  const refusal = leasedWorkerRefusal(context.node.state, deleted, nowMs);
+  if (refusal !== null) throw new EvenkeelError(refusal.code, refusal.message);
 }
 
 /** Returns the settings among the parameters of a call. Throws `invalid_argument` if there is none. */

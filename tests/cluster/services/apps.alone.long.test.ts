@@ -100,7 +100,7 @@ describe('behind nginx', () => {
   });
   afterAll(() => rmSync(installed, { recursive: true, force: true }));
 
-  it.for([...APPS.map((app) => [app, 'before each answer']), ['express', 'at unload'], ['mcp', 'at unload']])(
+  it.for([...APPS.map((app) => [app, 'before each answer']), ['express', 'later'], ['mcp', 'later']])(
     '%s, which saves %s, loses and doubles no acknowledged write',
     { timeout: 600_000 },
     async ([app, saves], { annotate }) => {
@@ -121,7 +121,7 @@ describe('behind nginx', () => {
       expect(failed.short, `nginx has logged: ${nginxErrors(directory)}`).toEqual([]);
       expect(failed.slow.length).toBeGreaterThan(0);
       // No library can keep what is only in memory through kill -9.
-      if (saves !== 'at unload') running.shift()!.child.kill('SIGKILL');
+      if (saves !== 'later') running.shift()!.child.kill('SIGKILL');
       const before = acknowledged.short.length;
       await until('more writes', async () => acknowledged.short.length > before + 500);
       const stored = await finish();

@@ -244,6 +244,7 @@ describe('a table with a rule of the program', () => {
     `ALTER TABLE evenkeel_documents ADD items text GENERATED ALWAYS AS (data->>'items') STORED NOT NULL`,
     'CREATE PUBLICATION capture FOR TABLE evenkeel_documents',
     'CREATE PUBLICATION capture FOR ALL TABLES',
+    'CREATE PUBLICATION capture FOR TABLES IN SCHEMA public',
     'CREATE TRIGGER t BEFORE UPDATE ON evenkeel_documents FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger()',
     'CREATE TABLE notes (resource text, key text, FOREIGN KEY (resource, key) REFERENCES evenkeel_documents)',
   ];

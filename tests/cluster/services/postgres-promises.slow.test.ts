@@ -62,6 +62,45 @@ describe('a plain UPDATE', () => {
   });
 });
 
+it('a lock on another table that is published stops no write', async (context) => {
+  const { carts, pool } = await start(context);
+  await pool.query('CREATE TABLE orders (); CREATE PUBLICATION capture FOR TABLE orders');
+  const migration = await pool.connect();
+  await migration.query('BEGIN; LOCK orders');
+  const added = Promise.all(range(20).map((n) => carts.add(`k${n % 2}`, n)));
+  await expect(added.finally(() => migration.release(true))).resolves.toHaveLength(20);
+});
+
+describe('a stored number that a double cannot hold', () => {
+  async function startWith(context, json) {
+    const { carts, pool } = await start(context);
+    await carts.add('k', 0);
+    await pool.query('UPDATE evenkeel_documents SET data = $1', [json]);
+    const text = async () => (await pool.query('SELECT data::text FROM evenkeel_documents')).rows[0].data;
+    return { carts, text };
+  }
+
+  it('keeps its digits through further changes', async (context) => {
+    const { carts, text } = await startWith(
+      context,
+      '{"net":8.4033613445378151261,"items":[9007199254740993]}',
+    );
+    await carts.add('k', 1);
+    await Promise.all([
+      carts.add('k', '8.403361344537815'),
+      carts.change('k', ({ items }) => items.reverse().length),
+    ]);
+    expect(await text()).toBe(
+      '{"net":8.4033613445378151261,"items":["8.403361344537815",1,9007199254740993]}',
+    );
+  });
+
+  it('is refused if another stored number rounds to the same double', async (context) => {
+    const { carts } = await startWith(context, '{"items":[9007199254740992,9007199254740993]}');
+    await expect(carts.add('k', 1)).rejects.toMatchObject({ data: { reason: 'bad_value' } });
+  });
+});
+
 describe('a key that may mean different rows', () => {
   const SECURE = 'ALTER TABLE evenkeel_documents ENABLE ROW LEVEL SECURITY';
   const refusal = { code: 'invalid_argument', data: { reason: 'rows_differ' } };
@@ -111,6 +150,29 @@ describe('a key that may mean different rows', () => {
     });
     await expect(tenant.run(own, () => carts.add('k', 'secret'))).rejects.toMatchObject(refusal);
     await expect(carts.read('k')).rejects.toMatchObject(refusal);
+  });
+
+  it('ends the worker if the database has moved for all callers', async (context) => {
+    const [{ pool }, { pool: restored }] = [await database(context), await database(context)];
+    await createTables(restored);
+    let target = pool;
+    const carts = await startCarts({ query: (sql, values) => target.query(sql, values) });
+    await carts.add('k', 'tea');
+    const worker = carts.ownerOf('k');
+    await until('a passed check', async () => worker.ready);
+    target = restored;
+    expect(await worker.stopped).toMatchObject(refusal);
+  });
+
+  it('does not end the worker if the pool depends on the caller, since a new one would trust it again', async (context) => {
+    const [{ pool }, { pool: own }] = [await database(context), await database(context)];
+    await Promise.all([createTables(pool), createTables(own)]);
+    const tenant = new AsyncLocalStorage();
+    const { check } = postgresStore({
+      query: (sql, values) => (tenant.getStore() ?? pool).query(sql, values),
+    });
+    await check();
+    await expect(tenant.run(own, check)).resolves.toBeUndefined();
   });
 
   it.for(['staging', 'missing'])('is refused with the search_path %s,public', async (first, context) => {

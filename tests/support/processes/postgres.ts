@@ -17,8 +17,9 @@ import { findProgram } from './installed.ts';
 
 const DEBIAN = '/usr/lib/postgresql';
 
-/** Returns the folder of the programs of Debian's newest Postgres, if there is one. */
+/** Returns the folder `PG_BIN`, or else that of the programs of Debian's newest Postgres, if there is one. */
 export function postgresPrograms(): string | undefined {
+  if (process.env['PG_BIN'] !== undefined) return process.env['PG_BIN'];
   const versions = existsSync(DEBIAN) ? readdirSync(DEBIAN).sort((a, b) => Number(b) - Number(a)) : [];
   return versions
     .map((version) => join(DEBIAN, version, 'bin'))

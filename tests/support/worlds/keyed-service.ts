@@ -6,7 +6,7 @@ import { ServiceWorld } from './service-world.ts';
 export const CHECK = '(check)';
 
 type Counter = { count: number };
-type Call = 'load' | 'unload';
+type Call = 'load' | 'save';
 
 interface Options {
   /** How many keys get a count of 1 at the start. */
@@ -18,8 +18,6 @@ interface Options {
   pool?: number;
   /** Whether the workers have a `check`. It is a load of the key `CHECK` to `trouble`, through the same pool. */
   check?: boolean;
-  /** The handler that saves; `unload` by default. */
-  saves?: 'save' | 'unload';
   /** Whether a save that has not reached the store ends when its signal aborts. */
   heedsSignals?: boolean;
   /** These replace the nodes and the library, as by those of another release. */
@@ -79,15 +77,7 @@ export class KeyedService {
   }
 
   async join(id: string, release = 'v1') {
-    const {
-      shards = 8,
-      pool = Infinity,
-      exclusive,
-      check,
-      more,
-      saves = 'unload',
-      heedsSignals,
-    } = this.#options;
+    const { shards = 8, pool = Infinity, exclusive, check, more, heedsSignals } = this.#options;
     const connections = new Semaphore(pool);
     const query = async (key: string, call: Call, signal: AbortSignal) => {
       let take = () => {};
@@ -116,9 +106,9 @@ export class KeyedService {
           this.loads.push(key);
           return { count: this.stored.get(key) ?? 0 };
         },
-        [saves]: async (key: string, { count }: Counter, { signal }: { signal: AbortSignal }) => {
+        save: async (key, { count }, { signal }) => {
           this.mostSavesAtOnce = Math.max(this.mostSavesAtOnce, ++this.#saves);
-          await query(key, 'unload', signal).finally(() => this.#saves--);
+          await query(key, 'save', signal).finally(() => this.#saves--);
           this.stored.set(key, count);
         },
         ...more,

@@ -44,7 +44,7 @@ export type Scene = ReturnType<typeof drawScene<(typeof INNOCENT | typeof GUILTY
 
 export const optionsFor = ({ workers, check }: Scene) => ({
   ...{ keys: 60, shards: 12, workers, check },
-  more: { unload: undefined, idleMs: 600_000 },
+  more: { save: undefined, idleMs: 600_000 },
 });
 
 /** Begins the scene's traffic and trouble. Resolves with the worker that has joined for the scene, if any. */

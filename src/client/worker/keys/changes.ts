@@ -1,30 +1,210 @@
+import { ResettableTimer } from '../../../platform/resettable-timer.ts';
+import { unawaited } from '../../../platform/unawaited.ts';
 import { shardOf } from '../../keys.ts';
+import { nextSequence, PATIENCE_MS, type KeyTools } from './key-tools.ts';
+import type { Call } from './open-calls.ts';
+import { Uses } from './uses.ts';
 
 /** A used value is saved after a time between these bounds, ms. */
-const SAVE_AFTER_MS = { least: 15_000, most: 25_000, step: 100 };
+const SAVE_AFTER_MS = { least: 15_000, most: 24_000, step: 100 };
+/** The pause after a failed save, ms. It keeps its slot in the queue for `slotMs` of it. */
+const RETRY = { slotMs: 100, restMs: 900 };
 
-/** Sees to it that no change of one value stays only in memory for long. */
-export interface Changes {
-  /** Whether the store may lack a change of the value. */
-  readonly isUnsaved: boolean;
-  /** Whether, and how, the value must be unloaded once nobody uses it. */
-  readonly due: 'queued' | 'now' | null;
-  /** Whether new calls of `use` must wait. */
-  readonly holdsBack: boolean;
-  /** Notes that a call of `use` begins. Call the result when it ends. */
-  noteUse(): (() => void) | null;
+interface Subject {
+  readonly name: string;
+  readonly isUnloading: boolean;
+}
+
+interface Options {
+  readonly tools: KeyTools;
+  /** Calls the program's `save` before it returns. */
+  readonly save: (call: Call, sequence: number) => Promise<void>;
+  /** Whether a change is to be saved at once, to show that a new release can save. */
+  readonly isUrgent: () => boolean;
+  /** Whether a request of the key is under way. It may still change a value that its middleware has taken out of `use`. */
+  readonly hasRequest: () => boolean;
+  readonly onSaved: () => void;
+  readonly onFailed: (call: Call, cause: unknown) => void;
+}
+
+interface OpenSave {
+  readonly call: Call;
+  readonly ended: Promise<void>;
+  readonly end: () => void;
+  /** Whether an unload has waited for it. */
+  isAwaited: boolean;
+}
+
+/** Sees to it that no change of one value stays only in memory for long. The value stays loaded and in use meanwhile. */
+export class Changes {
+  readonly #uses: Uses;
+  readonly #key: Subject;
+  readonly #options: Options;
+  readonly #timer: ResettableTimer;
+  /** Whether `use` has had the value since the last save began that has not failed. */
+  #isChanged = false;
+  #open: OpenSave | null = null;
+  /** How long a call may stall, ms. Slow looks like hung, so it doubles with each call that is given up. */
+  #patienceMs = PATIENCE_MS;
+  #isStopped = false;
+  /** Whether a failed save still keeps its slot in the queue. */
+  #keepsSlot = false;
+
+  constructor(key: Subject, options: Options) {
+    this.#key = key;
+    this.#options = options;
+    this.#uses = new Uses(options.tools.clock);
+    this.#timer = new ResettableTimer(options.tools.clock);
+  }
+
+  get isUnsaved(): boolean {
+    return this.#isChanged || this.#open !== null;
+  }
+
+  get isSaving(): boolean {
+    return this.#open !== null;
+  }
+
+  /** Returns what a new call of `use` must wait for, or `null` if it may begin. */
+  admit(): Promise<void> | null {
+    return this.#uses.admit();
+  }
+
+  /** Runs the work of a call of `use`, which counts as a change. */
+  use<T>(work: () => T | Promise<T>): Promise<T> {
+    this.#noteChange();
+    return this.#uses.run(work);
+  }
+
   /** Saves the changes without waiting for their time. */
-  saveSoon(): void;
-  /** Lets the calls of `use` go on, because the unload that they have waited for has failed. */
-  stopHoldingBack(): void;
-  /** Aborts a save that runs beside the calls of `use`, because the worker may no longer write. */
-  abort(): void;
+  saveSoon(): void {
+    if (!this.#isChanged || this.#isStopped || this.#keepsSlot) return;
+    this.#timer.set(() => this.saveSoon(), RETRY.restMs);
+    if (this.#open === null && !this.#key.isUnloading && !this.#uses.isSearching)
+      this.#options.tools.queue?.enter(this.#onTurn);
+  }
+
   /** Begins no further save, because the value is gone, or its shard has left. */
-  stop(): void;
+  stop(): void {
+    this.#isStopped = true;
+    this.#keepsSlot = false;
+    this.#timer.clear();
+    if (this.#open === null) this.#options.tools.queue?.leave(this.#onTurn);
+  }
+
+  /** Aborts the open save, because the worker may no longer write. */
+  abort(): void {
+    this.#open?.call.aborted.abort();
+  }
+
+  /** Saves what is left to save, as the first part of an unload. */
+  async saveForUnload(call: Call, sequence: number): Promise<void> {
+    const open = this.#open;
+    // An unload is repeated only if the earlier one has waited in vain, so it does not wait again.
+    const isRepeated = open?.isAwaited === true;
+    if (open !== null && !isRepeated) {
+      open.isAwaited = true;
+      // The unload's own limits hold while it waits. A save that the end of the lease has aborted may still succeed.
+      call.aborted.signal.addEventListener(
+        'abort',
+        () => open.call.aborted.isAborted || this.#giveUp(open.call),
+      );
+      await open.ended;
+      // The wait must not use up the time for which the save below may stall.
+      call.movedAtMs = this.#options.tools.clock.now();
+    }
+    // A lease that ends does not wait for the running calls. No new one begins, so this gap lasts.
+    await new Promise<void>((resolve) => this.#uses.search(resolve));
+    if (!this.#isChanged && !isRepeated) return;
+    await this.#options.save(call, sequence);
+    // A call that was given up may return after the value has been used again.
+    if (!call.aborted.isAborted) this.#isChanged = false;
+  }
+
+  #noteChange(): void {
+    this.#isStopped = false;
+    this.#isChanged = true;
+    if (this.#timer.isSet) return;
+    this.#timer.set(() => this.saveSoon(), this.#options.isUrgent() ? 0 : saveAfterMs(this.#key.name));
+  }
+
+  /** This yields first, so that the program's code does not run inside the loop of the queue. */
+  readonly #onTurn = (): void => queueMicrotask(() => this.#saveInGap());
+
+  get #isDue(): boolean {
+    return this.#isChanged && !this.#isStopped && this.#open === null && !this.#key.isUnloading;
+  }
+
+  /** A value in use gives its slot up, and saves without one. It could otherwise block the queue, or miss each gap. */
+  #saveInGap(): void {
+    if (this.#open !== null) return;
+    if (!this.#isDue || !this.#uses.isInGap) this.#options.tools.queue?.leave(this.#onTurn);
+    if (this.#isDue) this.#uses.search(() => this.#isDue && this.#save());
+  }
+
+  #save(): void {
+    const { calls, queue } = this.#options.tools;
+    this.#isChanged = false;
+    this.#timer.clear();
+    if (this.#uses.isInUse || this.#options.hasRequest()) this.#noteChange();
+    const call = calls.begin((stalledMs) => {
+      queue?.noteStall(this.#onTurn, call.beganAtMs, stalledMs);
+      if (stalledMs >= this.#patienceMs) this.#giveUp(call);
+    });
+    let end = (): void => {};
+    this.#open = { call, ended: new Promise((resolve) => (end = resolve)), end, isAwaited: false };
+    unawaited(
+      this.#options
+        .save(call, nextSequence())
+        .finally(() => calls.returned(call))
+        .then(
+          () => this.#saved(call),
+          (cause: unknown) => this.#failed(call, cause),
+        ),
+    );
+  }
+
+  #giveUp(call: Call): void {
+    if (call !== this.#open?.call) return;
+    this.#options.tools.calls.unwatch(call);
+    this.#patienceMs *= 2;
+    this.#failed(call, 'save has not returned');
+    call.aborted.abort();
+  }
+
+  #saved(call: Call): void {
+    if (!this.#end(call)) return;
+    this.#options.tools.queue?.leave(this.#onTurn);
+    this.#options.onSaved();
+  }
+
+  #failed(call: Call, cause: unknown): void {
+    const { queue } = this.#options.tools;
+    if (!this.#end(call)) return;
+    this.#isChanged = true;
+    if (this.#isStopped) return queue?.leave(this.#onTurn);
+    queue?.noteFailure();
+    // The slot is kept for a moment. Otherwise a store that refuses at once would get all waiting saves together.
+    this.#keepsSlot = true;
+    this.#timer.set(() => {
+      this.#keepsSlot = false;
+      queue?.leave(this.#onTurn);
+      this.#timer.set(() => this.saveSoon(), RETRY.restMs);
+    }, RETRY.slotMs);
+    this.#options.onFailed(call, cause);
+  }
+
+  /** Returns whether the call was still waited for. */
+  #end(call: Call): boolean {
+    if (call !== this.#open?.call) return false;
+    this.#open.end();
+    this.#open = null;
+    return true;
+  }
 }
 
 /** Returns how long the changes of a key wait. The time differs by key, so that keys loaded together are not saved together. */
-export function saveAfterMs(key: string): number {
+function saveAfterMs(key: string): number {
   const { least, most, step } = SAVE_AFTER_MS;
   return least + step * shardOf(key, (most - least) / step + 1);
 }

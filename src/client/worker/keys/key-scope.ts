@@ -22,14 +22,13 @@ export interface UnsavedKey {
 export interface HeldKeys {
   readonly hasValues: boolean;
   readonly unsaved: readonly UnsavedKey[];
-  /** How many of the unsaved keys neither fail nor stall. */
-  readonly savableKeys: number;
+  /** Whether a save has just failed or stalled. */
+  readonly isTroubled: boolean;
   readonly pendingSaves: PendingSaves | null;
   get(key: string): { readonly demand: number } | undefined;
-  onRequestEnded(key: string): void;
   /** Fails the callers who wait for a load. */
   failKeyLoads(): void;
-  /** Saves the changes without waiting for their time, because the lease is in danger. */
+  /** Saves the changes without waiting for their time, because the lease is in danger or the worker stops. */
   saveChanges(): void;
   /** Starts all saves at once, without waiting in the queue, because the lease is ending. */
   hurry(): void;
@@ -128,7 +127,6 @@ export class KeyScope {
     const count = (this.#requests.get(key) ?? 0) + by;
     if (count > 0) this.#requests.set(key, count);
     else this.#requests.delete(key);
-    if (by === -1) for (const { keys } of this.values) keys?.onRequestEnded(key);
   }
 
   requestsFor(key: string): number {

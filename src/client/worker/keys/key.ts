@@ -11,39 +11,18 @@
 //    The time is shorter for the last save of a worker that must exit. It does not grow for a load that `loadMs` has aborted.
 import { EvenkeelError } from '../../../errors.ts';
 import { Backoff } from '../../../platform/backoff.ts';
-import type { Clock } from '../../../platform/clock.ts';
 import { ResettableTimer } from '../../../platform/resettable-timer.ts';
 import { unawaited } from '../../../platform/unawaited.ts';
 import type { Changes } from './changes.ts';
-import type { Call, OpenCalls } from './open-calls.ts';
-import type { Room } from './room.ts';
-import type { SaveQueue } from './save-queue.ts';
+import { nextSequence, PATIENCE_MS, type KeyTools } from './key-tools.ts';
+import type { Call } from './open-calls.ts';
 
-/** How long a call may stall before its callers fail, and before it is given up for the first time, ms. */
-export const PATIENCE_MS = 45_000;
 /** Under an explicit `loadMs`, a load is given up once it has stalled for this many times as long. */
 const LOAD_LIMITS = 2;
 /** A timer may fire this much too early, ms. */
 const JITTER_MS = 10;
 /** The pause between two calls of `unload`, ms. A failed call keeps its slot in the queue for `firstMs` of it. */
 const RETRY = { firstMs: 100, maxMs: 1_000 };
-
-/** The last `sequence`. All keys share the counter, so that it outlives each of them. */
-let lastSequence = 0;
-
-export function nextSequence(): number {
-  return ++lastSequence;
-}
-
-/** What all keys of one `stateByKey` share. */
-export interface KeyTools {
-  readonly clock: Clock;
-  readonly loadMs: number | undefined;
-  readonly calls: OpenCalls;
-  readonly room: Room;
-  /** The queue of saves, or `null` if the program has neither `save` nor `unload`. */
-  readonly queue: SaveQueue | null;
-}
 
 /** What a key needs of its shard. */
 export interface KeyHome<Value> {
@@ -56,13 +35,11 @@ export interface KeyHome<Value> {
   unload(key: Key<Value>, call: Call, sequence: number): Promise<unknown>;
   /** Whether, and how, a value that nobody uses must be unloaded. With `null` it may stay. */
   dueOf(key: Key<Value>): 'queued' | 'now' | null;
-  /** Whether the value must take no change until it is saved, since that change would probably be lost. */
-  isFrozen(key: Key<Value>): boolean;
   /** If the worker must exit, how long a save may stall before it is repeated, ms. */
   readonly lastChanceMs: number | null;
   /** The longest save that has succeeded since the worker began to stop, ms. */
   readonly longestSaveMs: number;
-  onSaveFailed(key: Key<Value>, cause: unknown, isSingledOut: boolean): void;
+  onSaveFailed(key: Key<Value>, cause: unknown): void;
   onGone(key: Key<Value>): void;
 }
 
@@ -136,11 +113,6 @@ export class Key<Value = unknown> {
     return this.#phase === 'gone';
   }
 
-  /** Whether the saves of this value fail or stall, although the store seems to work. */
-  get isSingledOut(): boolean {
-    return this.#home.tools.queue?.isSingledOut(this.#unload) === true;
-  }
-
   /** How many calls of `use` work on the value, or wait for it. */
   get demand(): number {
     return this.users + this.#waiters.size;
@@ -149,7 +121,6 @@ export class Key<Value = unknown> {
   /** Counts the caller among the users, if the value can be used at once. */
   take(): boolean {
     if (this.#phase !== 'loaded' || this.isStale) return false;
-    if (this.changes?.holdsBack === true || this.#home.isFrozen(this)) return false;
     this.users++;
     this.#home.tools.room.markBusy(this);
     this.#home.tools.queue?.leave(this.#unload);
@@ -244,7 +215,7 @@ export class Key<Value = unknown> {
   pause(): void {
     this.isStale = true;
     this.#timer.clear();
-    this.#home.tools.queue?.forget(this.#unload);
+    this.#home.tools.queue?.leave(this.#unload);
     this.#valueSignal?.abort();
     this.changes?.abort();
     for (const { aborted } of this.#calls) aborted.abort();
@@ -266,7 +237,7 @@ export class Key<Value = unknown> {
     this.changes?.stop();
     this.changes?.abort();
     room.delete(this);
-    queue?.forget(this.#unload);
+    queue?.leave(this.#unload);
     this.#home.onGone(this);
     this.#valueSignal?.abort();
     this.#abortCalls();
@@ -337,6 +308,8 @@ export class Key<Value = unknown> {
   readonly #unload = (): void => {
     const call = this.#begin('unloading');
     this.#timer.clear();
+    // The open save has a slot already. If it hangs, it must not block the queue twice.
+    if (this.changes?.isSaving === true) this.#home.tools.queue?.leave(this.#unload);
     unawaited(
       this.#home.unload(this, call, nextSequence()).then(
         () => this.#unloaded(call),
@@ -367,16 +340,14 @@ export class Key<Value = unknown> {
     if (this.#home.isPaused) return;
     const restMs = (this.#backoff ??= new Backoff(RETRY)).next() - RETRY.firstMs;
     this.noteFailure(call, cause);
-    queue?.noteFailure(this.#unload, call.beganAtMs);
-    // From here on, the save is repeated between the requests, which no longer wait for it.
-    this.changes?.stopHoldingBack();
+    queue?.noteFailure();
     // The slot is kept for a moment. Otherwise a store that refuses at once would get all waiting saves together.
     this.#timer.set(() => {
       queue?.leave(this.#unload);
       this.#timer.set(() => this.advance(), restMs);
     }, RETRY.firstMs);
     if (this.#phase === 'unloading') this.failWaiters();
-    this.#home.onSaveFailed(this, cause, this.isSingledOut);
+    this.#home.onSaveFailed(this, cause);
     this.#notify();
     this.advance();
   }

@@ -92,15 +92,18 @@ export class KeyedShard<Value> implements ShardValues {
     }
     this.#checkOpen();
     if (isShared) keys.markShared(key);
-    const letGo = key.changes && scope?.host.holdSave();
-    const noteEnd = key.changes?.noteUse();
+    const { changes, value } = key;
+    const letGo = changes && scope?.host.holdSave();
     try {
-      return await work(key.value);
+      if (changes === null) return await work(value);
+      const admitted = changes.admit();
+      if (admitted !== null) await admitted;
+      this.#checkOpen();
+      return await changes.use(() => work(value));
     } catch (thrown) {
       key.noteFailedWork(thrown);
       throw thrown;
     } finally {
-      noteEnd?.();
       // A close has already stopped counting the users.
       if (!this.#isClosed) key.release();
       letGo?.();

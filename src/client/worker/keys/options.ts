@@ -29,15 +29,13 @@ export interface StateByKeyOptions<Value> {
    */
   readonly loadMs?: number | undefined;
   /**
-   * Saves a value that has been used: within about 30 s, when the worker loses the nodes, and before the value is unloaded. The
-   * value stays in use, so read it before the first `await`. If it throws, it is called again. A shard moves only once its
-   * values are saved. It is not called while another worker may own the shard.
+   * Saves a value that has been used: within about 30 s, when the worker loses the nodes, and before the value is unloaded. It is
+   * called between the calls of `use`, or beside one that has lasted for 3 s. The value stays in use, so read it before the first
+   * `await`. If it throws, it is called again. A shard moves only once its values are saved. It is not called while another worker
+   * may own the shard.
    */
   readonly save?: ((key: string, value: NoInfer<Value>, shard: KeyCall) => unknown) | undefined;
-  /**
-   * Frees a value that is idle, or whose shard leaves. If it throws, the value stays loaded and it is called again. Without
-   * `save` it saves the value too, so a value in use is unloaded whenever `save` would be called, and is then loaded again.
-   */
+  /** Frees a saved value that is idle, or whose shard leaves. If it throws, the value stays loaded and it is called again. It needs `save`. */
   readonly unload?: ((key: string, value: NoInfer<Value>, shard: KeyCall) => unknown) | undefined;
   /** How long a value stays loaded after its last use, ms; 60,000 by default. */
   readonly idleMs?: number | undefined;

@@ -1,4 +1,3 @@
-import { FAILED_KEYS } from '../../../../placement/service/failed-keys.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { BatchPeriod, TOGETHER_PART } from './batch-period.ts';
 
@@ -14,8 +13,8 @@ const SLOW_ROUND_MS = 4_000;
 const LAST_BATCHES = 3;
 /** A save loses its slot once it has stalled for twice as long as the last one took, within these bounds, ms. */
 const STALL_MS = { least: 1_000, most: 10_000 };
-/** Saves whose trouble begins within this time probably share its cause, ms. */
-const SAME_TROUBLE_MS = 2_000;
+/** A save that fails is repeated within this time, so the store counts as troubled for that long, ms. */
+const TROUBLED_MS = 2_000;
 
 /** A round of measuring. It ends after as many successful saves as the limit allows at once. */
 interface Round {
@@ -46,10 +45,10 @@ export class SaveQueue {
   readonly #batchPeriod = new BatchPeriod();
   readonly #waiting = new Set<() => void>();
   readonly #running = new Set<() => void>();
-  /** The saves that have failed or stall, each with the time since when. */
-  readonly #troubled = new Map<() => void, number>();
-  /** When the trouble of the latest save began beside which the store has taken another. */
-  #selectiveSinceMs = -Infinity;
+  /** When a save last failed or stalled, ms. */
+  #troubledAtMs = -Infinity;
+  /** Whether the program has heard of a failure, and no save has succeeded since. */
+  #isFailureKnown = false;
   #limit = CONCURRENCY.first;
   #round: Round = { ...newRound(0), isFirst: true };
   #bestPerSecond = 0;
@@ -65,8 +64,8 @@ export class SaveQueue {
     return this.#lastSaved.atMs;
   }
 
-  get running(): number {
-    return this.#running.size;
+  get isTroubled(): boolean {
+    return this.#clock.now() - this.#troubledAtMs < TROUBLED_MS;
   }
 
   /** Calls `save` now, or once its turn comes. The save occupies a slot until `leave` is called. */
@@ -87,27 +86,15 @@ export class SaveQueue {
     if (this.#running.delete(save)) this.#startNext();
   }
 
-  /** Ends a save for good. */
-  forget(save: () => void): void {
-    this.#troubled.delete(save);
-    this.leave(save);
+  noteFailure(): void {
+    this.#troubledAtMs = this.#clock.now();
   }
 
-  /**
-   * Whether a save is in trouble, and that does not look like an outage: the store takes some saves while it
-   * refuses others. Among a few troubled saves, a success after or just before the start of the trouble is enough.
-   * The only troubled save is always singled out.
-   */
-  isSingledOut(save: () => void): boolean {
-    const sinceMs = this.#troubled.get(save);
-    if (sinceMs === undefined) return false;
-    const { size } = this.#troubled;
-    const workedAtMs = size < FAILED_KEYS.many ? this.#lastSaved.atMs : this.#selectiveSinceMs;
-    return size === 1 || sinceMs <= workedAtMs + SAME_TROUBLE_MS;
-  }
-
-  noteFailure(save: () => void, beganAtMs: number): void {
-    this.#noteTrouble(save, beganAtMs);
+  /** Returns whether to tell the program of a failure. An outage of the store hits all keys, and it hears only of the first. */
+  takeReport(): boolean {
+    const isNews = !this.#isFailureKnown;
+    this.#isFailureKnown = true;
+    return isNews;
   }
 
   /**
@@ -117,7 +104,7 @@ export class SaveQueue {
   noteStall(save: () => void, beganAtMs: number, stalledMs: number): void {
     const isPassed = this.#lastSaved.beganAtMs > beganAtMs;
     if (stalledMs < STALL_MS.least) return;
-    this.#noteTrouble(save, this.#clock.now());
+    this.noteFailure();
     const isLate = stalledMs >= 2 * (this.#lastSaved.atMs - this.#lastSaved.beganAtMs);
     if (stalledMs >= STALL_MS.most || (isPassed && isLate)) this.leave(save);
   }
@@ -126,6 +113,7 @@ export class SaveQueue {
   noteSuccess(beganAtMs: number, leftMs = Infinity): void {
     const nowMs = this.#clock.now();
     this.#lastSaved = { beganAtMs, atMs: nowMs };
+    this.#isFailureKnown = false;
     if (nowMs - beganAtMs < MEASURED_FROM_MS) return;
     const batchMs = this.#batchPeriod.note(beganAtMs, nowMs);
     if (batchMs !== null && leftMs < LAST_BATCHES * batchMs) this.#limit = Infinity;
@@ -147,14 +135,6 @@ export class SaveQueue {
     if (Math.min(roundMs, firstRoundMs) < SLOW_ROUND_MS && perSecond > GAIN * this.#bestPerSecond)
       this.#limit = Math.min(2 * this.#limit, CONCURRENCY.most);
     this.#bestPerSecond = Math.max(this.#bestPerSecond, perSecond);
-  }
-
-  /** @param untilMs A time at which the trouble is known to have lasted. */
-  #noteTrouble(save: () => void, untilMs: number): void {
-    const sinceMs = this.#troubled.get(save) ?? this.#clock.now();
-    this.#troubled.set(save, sinceMs);
-    if (sinceMs <= this.#lastSaved.beganAtMs && this.#lastSaved.atMs <= untilMs)
-      this.#selectiveSinceMs = Math.max(this.#selectiveSinceMs, sinceMs);
   }
 
   /**

@@ -1,27 +1,22 @@
 import { EvenkeelError } from '../../../errors.ts';
 import { describeThrown } from '../../../platform/thrown.ts';
 import type { OwnedShard } from '../options.ts';
-import type { Changes } from './changes.ts';
-import { EarlyUnload } from './early-unload.ts';
+import { Changes } from './changes.ts';
 import type { KeyScope, PendingSaves } from './key-scope.ts';
 import { keyText } from './key-text.ts';
-import { Key, PATIENCE_MS, type KeyHome, type KeyTools } from './key.ts';
+import { Key, type KeyHome } from './key.ts';
+import { PATIENCE_MS, type KeyTools } from './key-tools.ts';
 import type { Call } from './open-calls.ts';
 import type { KeyCall, StateByKeyOptions } from './options.ts';
 import { OwedSaves } from './owed-saves.ts';
-import { SavesInUse } from './saves-in-use.ts';
 
 /** What stands for `handOverMs` and `saveMs` if a shard belongs to no worker, as in a program's tests, ms. */
 const UNSCOPED_RELEASE_MS = 10_000;
-/** A save that has stalled this long is not part of the work that the store is getting through, ms. */
-const STALLED_MS = 1_000;
 
 /** What all shards of one `stateByKey` share. */
 export interface KeysHost<Value>
   extends KeyTools, Pick<StateByKeyOptions<Value>, 'load' | 'save' | 'unload'> {
   readonly onError: (error: EvenkeelError) => void;
-  /** Called when a call of `use` keeps `unload` from saving a key in time. */
-  readonly onHeld: (key: string) => void;
 }
 
 /** The ownership that has the keys. A shard that belongs to no worker, as in a test, has no `scope`. */
@@ -48,8 +43,6 @@ export class ShardKeys<Value> implements KeyHome<Value> {
   readonly #shared = new WeakSet<Key<Value>>();
   /** The keys that `reload()` has named. They are dropped even if they cannot be unloaded. */
   readonly #distrusted = new WeakSet<Key<Value>>();
-  /** The keys that a stopping worker does not load again, since it would lack the time for another save. */
-  readonly #barred = new Set<string>();
   /** The keys that an operator has last given up, and when. */
   #discarded = { names: new Set<string>(), atMs: 0 };
   #isOpen = false;
@@ -66,6 +59,7 @@ export class ShardKeys<Value> implements KeyHome<Value> {
       patienceMs: this.#releaseMs,
       lastSavedAtMs: () => host.queue?.lastSavedAtMs ?? 0,
       isStopping: () => this.holder.scope?.host.saves.isStopping === true,
+      isUnproven: () => this.#isUnproven,
       onStuck: (saves) => this.holder.scope?.host.onStuck(saves),
     });
   }
@@ -80,8 +74,8 @@ export class ShardKeys<Value> implements KeyHome<Value> {
     return false;
   }
 
-  get savableKeys(): number {
-    return this.unsaved.filter(({ failure, stalledMs }) => failure === null && stalledMs < STALLED_MS).length;
+  get isTroubled(): boolean {
+    return this.tools.queue?.isTroubled === true;
   }
 
   get pendingSaves(): PendingSaves | null {
@@ -110,16 +104,9 @@ export class ShardKeys<Value> implements KeyHome<Value> {
     }
     const key = this.#keys.get(name) ?? this.#add(name);
     const granted = key.wait(key.hasValue ? unloadMs : loadMs);
-    if (this.isFrozen(key)) this.#endWaitsOnLeaving();
     // A value that only waits for its turn to be saved is now in demand.
-    else if (key.isIdle) key.advance();
+    if (key.isIdle) key.advance();
     return (await granted) ? key : null;
-  }
-
-  /** A value in use is not frozen, because no save could begin that ends the wait. */
-  isFrozen(key: Key<Value>): boolean {
-    const isRetried = key.failure !== null && key.users === 0 && this.#owed.has(key);
-    return isRetried && this.holder.scope?.host.saves.isStopping === true;
   }
 
   markShared(key: Key<Value>): void {
@@ -187,7 +174,7 @@ export class ShardKeys<Value> implements KeyHome<Value> {
     this.#stopUse();
     if (this.isPaused) for (const key of this.#loaded) key.close();
     this.isPaused = false;
-    this.#owed.await(this.#loaded, 'handOver');
+    this.#owed.awaitHandOver(this.#loaded);
     if (this.#owed.isEmpty) return Promise.resolve();
     return new Promise((resolve, reject) => {
       this.#closing = { resolve, reject };
@@ -216,17 +203,15 @@ export class ShardKeys<Value> implements KeyHome<Value> {
   changesOf(key: Key<Value>): Changes | null {
     const { tools } = this;
     if (tools.queue === null) return null;
-    if (tools.save === undefined) {
-      const requests = (): number => this.holder.scope?.requestsFor(key.name) ?? 0;
-      return new EarlyUnload(key, { clock: tools.clock, requests, onHeld: () => tools.onHeld(key.name) });
-    }
-    return new SavesInUse(key, {
+    return new Changes(key, {
       tools,
-      save: (call, sequence) => this.#call('save', key, call, sequence),
+      save: (call, sequence) => this.#save(key, call, sequence),
+      isUrgent: () => this.#isUnproven,
+      hasRequest: () => (this.holder.scope?.requestsFor(key.name) ?? 0) > 0,
       onSaved: () => this.#saved(key),
-      onFailed: (call, cause, isSingledOut) => {
+      onFailed: (call, cause) => {
         key.noteFailure(call, cause);
-        this.onSaveFailed(key, cause, isSingledOut);
+        this.onSaveFailed(key, cause);
       },
     });
   }
@@ -248,30 +233,20 @@ export class ShardKeys<Value> implements KeyHome<Value> {
   }
 
   async unload(key: Key<Value>, call: Call, sequence: number): Promise<void> {
-    const { clock, save } = this.tools;
-    if (key.changes instanceof SavesInUse) await key.changes.saveForUnload(call, sequence);
-    if (save === undefined || this.tools.unload !== undefined)
-      await this.#call('unload', key, call, sequence);
-    const isSlow = clock.now() - call.beganAtMs >= this.#releaseMs;
-    if (this.holder.scope?.host.saves.isStopping === true && this.#owed.has(key) && isSlow)
-      this.#barred.add(key.name);
+    await key.changes?.saveForUnload(call, sequence);
+    if (this.tools.unload === undefined) return;
+    this.#checkRight(call);
+    await this.tools.unload(key.name, key.value, this.#describe(key, call, sequence));
   }
 
   dueOf(key: Key<Value>): 'queued' | 'now' | null {
     const isOwed = this.#owed.has(key);
     if (key.isStale && this.#isOpen && (key.demand > 0 || !isOwed)) return 'now';
-    if (isOwed) return this.#isHurried ? 'now' : 'queued';
-    return this.#takeAsProbe(key) ? 'now' : (key.changes?.due ?? null);
+    if (!isOwed) return null;
+    return this.#isHurried ? 'now' : 'queued';
   }
 
-  onRequestEnded(name: string): void {
-    const key = this.#keys.get(name);
-    if (key?.isIdle !== true || this.#owed.has(key) || !this.#isOpen) return;
-    const due = this.dueOf(key);
-    if (due !== null) key.evict(due);
-  }
-
-  onSaveFailed(key: Key<Value>, cause: unknown, isSingledOut: boolean): void {
+  onSaveFailed(key: Key<Value>, cause: unknown): void {
     const { names, atMs } = this.#discarded;
     if (names.has(key.name) && this.tools.clock.now() - atMs < PATIENCE_MS) return this.#discard(key);
     const isDistrusted = this.#distrusted.has(key);
@@ -287,11 +262,10 @@ export class ShardKeys<Value> implements KeyHome<Value> {
       this.#report(key, 'which is loaded again all the same, so state may be lost', cause);
       key.drop();
     } else if (this.#owed.has(key) || !key.isStale) {
-      // An outage of the store hits all keys, and the program hears only of the first.
-      if (!this.#owed.has(key) && isSingledOut) this.#report(key, 'which stays loaded', cause);
+      const isFirst = !this.#owed.has(key);
+      if (isFirst && this.tools.queue?.takeReport() === true) this.#report(key, 'which stays loaded', cause);
       // A value that cannot be saved would also block a move, so the cluster hears of it now.
       this.#owed.add(key);
-      if (this.#isOpen && this.isFrozen(key)) this.#endWaitsOnLeaving();
     }
   }
 
@@ -306,19 +280,22 @@ export class ShardKeys<Value> implements KeyHome<Value> {
     return [...this.#keys.values()].filter(({ hasValue }) => hasValue);
   }
 
-  async #call(name: 'save' | 'unload', key: Key<Value>, call: Call, sequence: number): Promise<void> {
+  get #isUnproven(): boolean {
+    return this.holder.scope?.host.saves.isUnproven === true;
+  }
+
+  async #save(key: Key<Value>, call: Call, sequence: number): Promise<void> {
     const { clock, queue, save } = this.tools;
-    const host = this.holder.scope?.host;
-    // This yields first, so that the program's code does not run inside the loop of the queue.
-    await Promise.resolve();
-    if (!call.aborted.isAborted) host?.confirmRight();
-    if (call.aborted.isAborted) throw call.aborted.signal.reason;
-    const atOnce = queue?.running ?? 0;
-    await this.tools[name]?.(key.name, key.value, this.#describe(key, call, sequence));
-    // Beside `save`, an `unload` only frees, and says nothing about the store.
-    if (name === 'unload' && save !== undefined) return;
-    queue?.noteSuccess(call.beganAtMs, host?.saves.leftMs);
-    host?.saves.succeeded(clock.now() - call.beganAtMs, Math.max(1, atOnce, queue?.running ?? 0));
+    const saves = this.holder.scope?.host.saves;
+    this.#checkRight(call);
+    await save?.(key.name, key.value, this.#describe(key, call, sequence));
+    queue?.noteSuccess(call.beganAtMs, saves?.leftMs);
+    saves?.succeeded(clock.now() - call.beganAtMs);
+  }
+
+  #checkRight({ aborted }: Call): void {
+    if (!aborted.isAborted) this.holder.scope?.host.confirmRight();
+    if (aborted.isAborted) throw aborted.signal.reason;
   }
 
   /** A value that stays loaded owes nothing more once `save` has succeeded. */
@@ -329,34 +306,11 @@ export class ShardKeys<Value> implements KeyHome<Value> {
   }
 
   #add(name: string): Key<Value> {
-    if (this.#barred.has(name)) {
-      const message = 'this key is saved, and is served again once its shard has left this stopping worker';
-      throw new EvenkeelError('unavailable', message, { reason: 'shard_left' });
-    }
     const key = new Key(name, this.holder.shard.epoch, this);
     this.#keys.set(name, key);
     this.tools.room.add(key);
     return key;
   }
-
-  /**
-   * Returns whether an idle value is to be unloaded at once, to show that a new release can save. A request of the key may
-   * still change a value that its middleware has taken out of `use`, so the key must have no request.
-   */
-  #takeAsProbe(key: Key<Value>): boolean {
-    const { scope } = this.holder;
-    if (this.tools.queue === null || scope === undefined || scope.requestsFor(key.name) > 0) return false;
-    if (!scope.host.saves.takeProbe()) return false;
-    this.#owed.await([key], 'trial');
-    return true;
-  }
-
-  /** Fails those who wait for frozen values once the shard leaves, since its other saves wait for their requests. */
-  readonly #endWaitsOnLeaving = (): void => {
-    const { signal: leaving } = this.holder.shard;
-    if (!leaving.aborted) return leaving.addEventListener('abort', this.#endWaitsOnLeaving);
-    for (const key of this.#owed.keys) if (this.isFrozen(key)) key.failWaiters();
-  };
 
   #discard(key: Key<Value>): void {
     this.holder.scope?.host.onDiscarded(key.name);

@@ -6,7 +6,6 @@ import { createSystemClock } from '../../../platform/clock.ts';
 import { checkOptions } from '../../connecting/option-checks.ts';
 import type { ActiveShard, OwnedShard } from '../options.ts';
 import { keyScopeOf } from '../scopes.ts';
-import { keyText } from './key-text.ts';
 import { KeyedShard, type KeyedHost } from './keyed-shard.ts';
 import { OpenCalls } from './open-calls.ts';
 import { STATE_BY_KEY_RULES, type KeyedState, type StateByKeyOptions } from './options.ts';
@@ -19,8 +18,13 @@ import { SaveQueue } from './save-queue.ts';
  */
 const SHARD = Symbol('evenkeel keys');
 
+const UNLOAD_WITHOUT_SAVE =
+  'stateByKey: unload only frees a value, and needs save beside it. If there is nothing to store, add save() {}. ' +
+  'Otherwise store the value in save, which is called many times for one value: so write the whole value there, ' +
+  'do not add to what is stored, and leave all closing to unload';
+
 /**
- * Returns the handlers for a service that loads each key at its first use: `onActivate`, and with `save` or `unload` also `onDeactivate`.
+ * Returns the handlers for a service that loads each key at its first use: `onActivate`, and with `save` also `onDeactivate`.
  *
  * @example
  * const worker = await joinCluster({ id, resources, ...stateByKey({ load: (key, { epoch }) => claimCart(key, epoch) }) });
@@ -33,6 +37,8 @@ export function stateByKey<Value>(options: StateByKeyOptions<Value>): {
   readonly onDeactivate?: (shard: ActiveShard<string, KeyedState<Value>>) => Promise<void>;
 } {
   checkOptions('stateByKey', options, STATE_BY_KEY_RULES);
+  if (options.unload !== undefined && options.save === undefined)
+    throw new EvenkeelError('invalid_argument', UNLOAD_WITHOUT_SAVE);
   const host = hostFor(options);
   return {
     onActivate(owned) {
@@ -53,7 +59,6 @@ export function stateByKey<Value>(options: StateByKeyOptions<Value>): {
 function hostFor<Value>(options: StateByKeyOptions<Value>): KeyedHost<Value> {
   const { clock = createSystemClock(), loadMs, idleMs = 60_000, maxKeys = 10_000 } = options;
   const { save, unload, onError = print } = options;
-  let hasReportedHeld = false;
   return {
     clock,
     loadMs,
@@ -63,17 +68,9 @@ function hostFor<Value>(options: StateByKeyOptions<Value>): KeyedHost<Value> {
     save: save && AsyncResource.bind(save.bind(options)),
     unload: unload && AsyncResource.bind(unload.bind(options)),
     onError,
-    onHeld(key) {
-      if (hasReportedHeld) return;
-      hasReportedHeld = true;
-      const message = `unload cannot save a value while a call of use holds it, so a crash would lose its changes: give stateByKey a function save (the key is ${keyText(key)})`;
-      queueMicrotask(() =>
-        onError(new EvenkeelError('invalid_argument', message, { key, reason: 'needs_save' })),
-      );
-    },
     room: new Room(clock, { maxKeys, idleMs }),
     calls: new OpenCalls(clock),
-    queue: (save ?? unload) ? new SaveQueue(clock) : null,
+    queue: save ? new SaveQueue(clock) : null,
     shards: new WeakMap(),
   };
 }

@@ -5,20 +5,19 @@ import type { SaveRecord } from '../save-record.ts';
 import type { PendingSaves } from './key-scope.ts';
 
 /**
- * Returns what a heartbeat says about the shards whose keys are still to be saved, or `null` if there are
- * none. From its last call on, a stopping worker reports no shard as stuck, so that all hand-overs go on.
+ * Returns what a heartbeat says about the shards whose keys are still to be saved, or `null` if there are none.
  *
- * @param later The shards that must stay for now: a stopping worker saves others first, or the worker's `check` fails.
+ * @param later The shards that must stay for now: a stopping worker saves first, or the worker's `check` fails.
  */
 export function unsavedReport(
   shards: Iterable<readonly [id: string, saves: PendingSaves]>,
   later: Iterable<string>,
-  { isLastCall, isUnproven }: SaveRecord,
+  { isUnproven }: SaveRecord,
 ): UnsavedMessage | null {
   const report = { saving: [] as string[], stuck: [] as string[], stuckKeys: 0 };
   let example: PendingSaves | null = null;
   for (const [id, saves] of shards) {
-    const isStuck = saves.isStuck && !isLastCall;
+    const { isStuck } = saves;
     const ids = isStuck ? report.stuck : report.saving;
     if (ids.length < MAX_UNSERVED_SHARDS) ids.push(id);
     if (!isStuck) continue;

@@ -61,7 +61,17 @@ describe('a change', () => {
     });
   });
 
-  it.for(['9007199254740993', '-0.12345678901234567890', '1e400', '1e-400'])(
+  it.for(['9007199254740993', '-0.12345678901234567890'])(
+    'keeps the digits of the number %s of another program',
+    async (number) => {
+      expect(await change(`{"ids": [1, ${number}]}`, (cart) => cart.ids.shift())).toEqual({
+        error: null,
+        json: `{"ids":[${number}]}`,
+      });
+    },
+  );
+
+  it.for(['1e400', '1e-400'])(
     'does not round the number %s of another program, but may replace it',
     async (number) => {
       const json = `{"ids": [1, ${number}]}`;

@@ -38,7 +38,7 @@ describe.each(['refuses', 'hangs'] as const)('if the store %s', (effect) => {
       keys: 100,
       workers: 2,
       check: true,
-      more: { idleMs: 500, unload: undefined },
+      more: { idleMs: 500, save: undefined },
     });
     const before = epochsOf(service);
     service.callEvery(50);
@@ -116,7 +116,7 @@ it('loads that are slow for all move nothing when a worker joins', async () => {
     keys: 100,
     workers: 2,
     shards: 12,
-    more: { idleMs: 500, unload: undefined },
+    more: { idleMs: 500, save: undefined },
   });
   service.queryMs = 6_000;
   service.callEvery(50);
@@ -203,7 +203,7 @@ it.each([
   ['halts if it can load nothing', (worker: string) => worker === 'new1', false],
   ['passes if most keys are missing everywhere', (_: string, key: string) => !key.endsWith('0'), true],
 ])('a release that puts its errors into good answers %s', async (_, fails, isReady) => {
-  const service = await KeyedService.start({ keys: 20, workers: 2, more: { unload: undefined } });
+  const service = await KeyedService.start({ keys: 20, workers: 2, more: { save: undefined } });
   await service.world.advance(15_000);
   service.trouble = (worker, key) => (fails(worker, key) ? 'refuses' : null);
   const fresh = await service.join('new1', 'v2');
@@ -228,7 +228,7 @@ describe('beside documents that are missing', () => {
       keys: 20,
       workers: 3,
       shards: 63,
-      more: { unload: undefined },
+      more: { save: undefined },
     });
     let [next, hasBegun] = [0, false];
     const isDown = (worker: string, key: string) => hasBegun && isCutOff(worker, key);
@@ -261,7 +261,7 @@ describe('with 240 shards, and keys that fail on every worker', () => {
       keys: 20,
       workers: 3,
       shards: 240,
-      more: { unload: undefined },
+      more: { save: undefined },
     });
     const { random } = service.world.process('callers');
     const sick = new Set<string>();
@@ -291,7 +291,7 @@ describe('with 240 shards, and keys that fail on every worker', () => {
 describe('while the workers have most good keys in memory', () => {
   /** Of 50 calls a second, `share` ask for one of `badKeys` keys that fail everywhere. */
   async function warm({ keys = 150, workers = 3, share = 0.1, badKeys = Infinity }) {
-    const more = { unload: undefined, idleMs: 600_000 };
+    const more = { save: undefined, idleMs: 600_000 };
     const service = await KeyedService.start({ keys, workers, shards: 240, more });
     const { random } = service.world.process('callers');
     const sick = new Set<string>();
@@ -338,7 +338,7 @@ describe('while the workers have most good keys in memory', () => {
 
 describe('while callers wait for the same 60 keys, whose loads hang', () => {
   async function hangOn(isSick: (worker: string) => boolean) {
-    const more = { unload: undefined, idleMs: 600_000 };
+    const more = { save: undefined, idleMs: 600_000 };
     const service = await KeyedService.start({ keys: 20, shards: 12, more });
     await service.world.advance(15_000);
     for (const id of ['w2', 'w3']) await service.join(id);

@@ -61,7 +61,7 @@ describe('reload()', () => {
   it('gives up no other key that cannot be unloaded', async () => {
     const service = await KeyedService.start({ keys: 2, shards: 1 });
     const [{ world }, w1] = [service, service.workers[0]!];
-    service.trouble = (_, _key, call) => (call === 'unload' ? 'refuses' : null);
+    service.trouble = (_, _key, call) => (call === 'save' ? 'refuses' : null);
     await world.outcome(w1.run('jobs', 'k0', ({ state, reload }) => state.use('k1', reload)));
     await world.advance(12_000);
     expect(await world.outcome(service.add('k1'))).toBe(2);
@@ -69,7 +69,7 @@ describe('reload()', () => {
 
   it('gives a value up that cannot be unloaded, and says so', async () => {
     const service = await KeyedService.start({ keys: 1 });
-    service.trouble = (_, _key, call) => (call === 'unload' ? 'refuses' : null);
+    service.trouble = (_, _key, call) => (call === 'save' ? 'refuses' : null);
     await service.workers[0]!.run('jobs', 'k0', ({ reload }) => reload());
     await service.world.advance(12_000);
     expect([await service.world.outcome(service.add('k0')), service.errors]).toEqual([

@@ -60,7 +60,10 @@ describe('a join', () => {
         detail: expect.stringContaining(error),
       });
       expect(JSON.stringify(await world.call('placement.plan', {}))).toContain('"unsaved"');
-      expect(service.errors).toEqual([expect.stringContaining('so the worker keeps them')]);
+      expect(service.errors).toEqual([
+        expect.stringContaining('so the worker keeps them'),
+        expect.stringContaining('which stays loaded'),
+      ]);
       // A value is served between the tries, but not while a call of `unload` may still write it.
       const counts = await world.outcome(Promise.allSettled(service.keys.map((key) => service.add(key))));
       expect(counts.every(({ status }) => status === 'fulfilled')).toBe(effect === 'refuses');
@@ -74,7 +77,7 @@ describe('a join', () => {
 
   it('moves the other shards if one key cannot be saved, and serves that key', async () => {
     const service = await KeyedService.start({ keys: 100 });
-    service.trouble = (_, key, call) => (key === 'k0' && call === 'unload' ? 'refuses' : null);
+    service.trouble = (_, key, call) => (key === 'k0' && call === 'save' ? 'refuses' : null);
     const w1 = service.workers[0]!;
     await service.join('w2');
     await service.world.call('broker.drain', { id: 'w1' });
@@ -115,7 +118,7 @@ describe('a move that is called off', () => {
       if (isDown) throw new Error('no database');
     };
     const { clock } = world.process('store');
-    const keyed = stateByKey({ clock, load: query, unload: (key) => (query(), saved.push(key)) });
+    const keyed = stateByKey({ clock, load: query, save: (key) => (query(), saved.push(key)) });
     const resources = { jobs: { shards: 1 } };
     const [w1] = await world.workers<['w1'], KeyedState<void>>(['w1'], {
       ...{ resources, ...keyed },
@@ -140,7 +143,7 @@ describe('a move that is called off', () => {
     const keyed = stateByKey({
       clock: world.process('store').clock,
       load: () => 0,
-      unload: (_key, _value, { resource }) => Promise.reject(new Error(`the store of ${resource}`)),
+      save: (_key, _value, { resource }) => Promise.reject(new Error(`the store of ${resource}`)),
     });
     const resources = { a: { shards: 1 }, b: { shards: 1 } };
     const [w1] = await world.workers(['w1'], { resources, ...keyed });
@@ -297,7 +300,7 @@ it('a handler that wraps onDeactivate ends before the shard is activated again',
   const world = await ServiceWorld.start();
   const { clock } = world.process('store');
   const [steps, resources] = [[] as string[], { jobs: { shards: 1 } }];
-  const keyed = stateByKey({ clock, load: () => 0, unload: () => Promise.reject(new Error('no database')) });
+  const keyed = stateByKey({ clock, load: () => 0, save: () => Promise.reject(new Error('no database')) });
   const [w1] = await world.workers(['w1'], {
     resources,
     onActivate: (shard) => (steps.push('activates'), keyed.onActivate(shard)),
@@ -316,7 +319,7 @@ it('a handler that wraps onDeactivate ends before the shard is activated again',
 
 it('health names a worker that cannot save its idle keys, before any move', async () => {
   const service = await KeyedService.start({ keys: 20, more: { idleMs: 2_000 } });
-  service.trouble = (_, _key, call) => (call === 'unload' ? 'refuses' : null);
+  service.trouble = (_, _key, call) => (call === 'save' ? 'refuses' : null);
   await service.world.advance(20_000);
   expect((await service.check('workers'))?.detail).toContain('w1 cannot save 20 keys (no database)');
   service.trouble = () => null;

@@ -7,7 +7,7 @@ const start = (keys = 20, loadMs?: number, pool = 10) =>
     workers: 3,
     shards: 24,
     pool,
-    more: { unload: undefined, idleMs: 600_000, ...(loadMs && { loadMs }) },
+    more: { save: undefined, idleMs: 600_000, ...(loadMs && { loadMs }) },
   });
 const dampingsOf = async ({ world }: KeyedService) =>
   (await world.call('history.list', { event: 'damping_began' })).items;

@@ -20,7 +20,7 @@ const start = (keys: number, pool: number, loadMs?: number) =>
     workers: 3,
     shards: 24,
     pool,
-    more: { unload: undefined, idleMs: 600_000, ...(loadMs && { loadMs }) },
+    more: { save: undefined, idleMs: 600_000, ...(loadMs && { loadMs }) },
   });
 
 it.each([undefined, 2_000])(

@@ -8,17 +8,18 @@ async function saveAll(durationMs: (n: number, nowMs: number) => number, pool = 
   const clock = new VirtualClock({ startMs: 0 });
   const [queue, connections] = [new SaveQueue(clock), new Semaphore(pool)];
   const result = { saved: 0, tookMs: 0, mostAtOnce: 0 };
+  let begun = 0;
   for (let n = 0; n < 5_000; n++) {
     const save = () => {
       const beganAtMs = clock.now();
-      result.mostAtOnce = Math.max(result.mostAtOnce, queue.running);
+      result.mostAtOnce = Math.max(result.mostAtOnce, ++begun - result.saved);
       const query = () =>
         void clock.setTimeout(
           () => {
             connections.leave(query);
             queue.noteSuccess(beganAtMs);
-            queue.forget(save);
             result.saved++;
+            queue.leave(save);
             result.tookMs = clock.now();
           },
           durationMs(n, clock.now()),
@@ -71,7 +72,7 @@ it('saves that share a link return together like a batch, but do not grow like o
     await clock.advance(50 * running.length);
     for (const save of running.splice(0)) {
       queue.noteSuccess(beganAtMs);
-      queue.forget(save);
+      queue.leave(save);
     }
   }
 });

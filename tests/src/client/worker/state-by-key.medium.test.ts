@@ -3,7 +3,7 @@ import { stateByKey, type StateByKeyOptions } from '../../../../src/client/index
 import { sleep } from '../../../../src/platform/waits.ts';
 import { ServiceWorld } from '../../../support/worlds/service-world.ts';
 
-/** Counts that are saved only at their unload. A load and an unload each take 100 ms. */
+/** Counts that reach the store only in `save`. A load and a save each take 100 ms. */
 async function counters(more: Partial<StateByKeyOptions<{ count: number }>> = {}, shards = 1) {
   const world = await ServiceWorld.start();
   const { clock, random } = world.process('store');
@@ -31,11 +31,11 @@ async function counters(more: Partial<StateByKeyOptions<{ count: number }>> = {}
         store.most = Math.max(store.most, ++store.loaded);
         return { count };
       },
-      async unload(key, { count }) {
+      async save(key, { count }) {
         await query(key);
-        store.loaded--;
         store.counts.set(key, count);
       },
+      unload: () => store.loaded--,
       onError: ({ message }) => errors.push(message),
       ...more,
     }),
@@ -134,7 +134,7 @@ it("aborts a value's signal when it is unloaded, and saves for a program that ha
   const { onActivate, onDeactivate } = stateByKey({
     maxKeys: 1,
     load: (key, { signal }) => signal.addEventListener('abort', () => log.push(`frees ${key}`)),
-    unload: (key) => log.push(`saves ${key}`),
+    save: (key) => log.push(`saves ${key}`),
   });
   const [leaving, saving] = [new AbortController(), new AbortController()];
   const shard = { resource: 'jobs', shard: 0, epoch: 1, sure: true };

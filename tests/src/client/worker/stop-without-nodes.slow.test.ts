@@ -10,7 +10,7 @@ async function beginStop() {
   return { service, world: service.world, keys, closed: old.close() };
 }
 
-describe('a worker whose shards leave in turn', () => {
+describe('a worker that saves before its shards leave', () => {
   it.each([
     ['kill', 100],
     ['kill', 600],
@@ -24,13 +24,12 @@ describe('a worker whose shards leave in turn', () => {
     expect(keys.filter((key) => !service.stored.has(key))).toHaveLength(0);
   });
 
-  it('lets no shard wait for its turn once the connection is lost', async () => {
+  it('takes no more changes once it has lacked a connection for half a second', async () => {
     const { service, world } = await beginStop();
-    service.queryMs = 400;
     await world.advance(1_000);
     expect(service.shares[0]).toBeGreaterThan(0);
     for (const { process } of world.nodes) process.kill();
-    await world.advance(200);
+    await world.advance(600);
     expect(service.shares[0]).toBe(0);
   });
 

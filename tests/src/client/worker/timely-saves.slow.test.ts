@@ -30,13 +30,12 @@ async function expectTimelySaves({ world, acknowledged, stored }: KeyedService, 
   }
 }
 
-describe.each(['save', 'unload'] as const)('with %s', (saves) => {
+describe('a worker with save', () => {
   /** Starts workers whose store needs 10 s for all changes, which is longer than a lease. */
   async function withBacklog(workers = 1) {
     const service = await KeyedService.start({
       keys: 200 * workers,
       workers,
-      saves,
       pool: 2,
       heedsSignals: true,
     });
@@ -97,7 +96,7 @@ describe.each(['save', 'unload'] as const)('with %s', (saves) => {
   });
 
   it('a worker never saves a shard that another has had, even if the shard returns', async () => {
-    const service = await KeyedService.start({ keys: 40, workers: 2, saves });
+    const service = await KeyedService.start({ keys: 40, workers: 2 });
     const [{ world }, w1, w2] = [service, service.workers[0]!, service.workers[1]!];
     const own = service.keys.filter((key) => w1.owns('jobs', key) !== null);
     w1.process.stall();
@@ -113,14 +112,14 @@ describe.each(['save', 'unload'] as const)('with %s', (saves) => {
   });
 
   it('a worker begins to save before its shards end', async () => {
-    const service = await KeyedService.start({ keys: 100, saves });
+    const service = await KeyedService.start({ keys: 100 });
     for (const { process } of service.world.nodes) process.kill();
     await service.world.until('the saves', () => service.stored.size === 100);
     expect(service.shares).toEqual([8]);
   });
 
   it.each([0, 300, 2_000])('the changes of a busy key are saved in time, if each takes %i ms', async (ms) => {
-    const service = await KeyedService.start({ keys: 3, saves });
+    const service = await KeyedService.start({ keys: 3 });
     const failures: unknown[] = [];
     const call = () => {
       service.add('k0', ms).catch((error) => failures.push(error));
@@ -132,8 +131,8 @@ describe.each(['save', 'unload'] as const)('with %s', (saves) => {
   });
 
   it('a store that is away gets the changes when it returns, and the program hears of it once', async () => {
-    const service = await KeyedService.start({ keys: 50, saves });
-    service.trouble = (_, _key, call) => (call === 'unload' ? 'refuses' : null);
+    const service = await KeyedService.start({ keys: 50 });
+    service.trouble = (_, _key, call) => (call === 'save' ? 'refuses' : null);
     await service.world.advance(45_000);
     expect((await service.check('workers'))?.detail).toContain('w1 cannot save 50 keys (no database)');
     expect(service.errors).toEqual([expect.stringContaining('which stays loaded: no database')]);
@@ -144,7 +143,7 @@ describe.each(['save', 'unload'] as const)('with %s', (saves) => {
   });
 
   it('a save that hangs is repeated', async () => {
-    const service = await KeyedService.start({ keys: 1, saves });
+    const service = await KeyedService.start({ keys: 1 });
     service.trouble = () => (service.failures === 0 ? 'hangs' : null);
     await service.world.advance(75_000);
     expect([service.abortedCalls, service.stored.get('k0')]).toEqual([1, 1]);
@@ -152,15 +151,15 @@ describe.each(['save', 'unload'] as const)('with %s', (saves) => {
 });
 
 describe('a value that a socket holds', () => {
-  it('is saved in time by save, and stays loaded', async () => {
-    const service = await KeyedService.start({ keys: 1, saves: 'save' });
+  it('is saved in time, and stays loaded', async () => {
+    const service = await KeyedService.start({ keys: 1 });
     hold(service, 'k0');
     service.callEvery(500);
     await expectTimelySaves(service, 100);
     expect([service.loads, service.errors]).toEqual([['k0'], []]);
   });
 
-  it('keeps no call waiting for unload, and the program is asked once for save', async () => {
+  it('keeps no call waiting for its saves', async () => {
     const service = await KeyedService.start({ keys: 2 });
     for (const key of service.keys) hold(service, key);
     for (let calls = 0; calls < 200; calls++) {
@@ -168,7 +167,7 @@ describe('a value that a socket holds', () => {
       expect(await service.world.outcome(Promise.race([service.add('k0'), late]))).toBe(calls + 2);
       await service.world.advance(500);
     }
-    expect(service.errors).toEqual([expect.stringContaining('give stateByKey a function save')]);
+    expect(service.errors).toEqual([]);
   });
 });
 
@@ -184,14 +183,14 @@ it('save is called only after a use, and before unload frees the value', async (
 });
 
 it('a hand-over waits for a save that is open, and then saves what has changed since', async () => {
-  const service = await KeyedService.start({ keys: 1, saves: 'save' });
+  const service = await KeyedService.start({ keys: 1 });
   service.queryMs = 2_000;
   await service.world.until('a save', () => service.mostSavesAtOnce === 1);
   await service.world.outcome(service.add('k0'));
   expect([await service.countLost(), service.mostSavesAtOnce]).toEqual([0, 1]);
 });
 
-it('unload waits for a request that changes the value after its use', async () => {
+it('a change that a request makes after its use is saved too', async () => {
   const service = await KeyedService.start({ keys: 1 });
   const worker = service.workers[0]!;
   const add = () =>
@@ -202,13 +201,13 @@ it('unload waits for a request that changes the value after its use', async () =
     });
   const calls = Array.from({ length: 600 }, (_, n) => sleep(service.clock, 100 * n).then(add));
   await service.world.outcome(Promise.all(calls), 120_000);
-  expect(service.loads.length).toBeGreaterThan(2);
+  expect(service.loads).toEqual(['k0']);
   await service.world.outcome(worker.close());
   expect(service.stored.get('k0')).toBe(601);
 });
 
 it('a held value is saved again after its move was called off', async () => {
-  const service = await KeyedService.start({ keys: 1, workers: 2, saves: 'save' });
+  const service = await KeyedService.start({ keys: 1, workers: 2 });
   const owner = service.workers.find((worker) => worker.owns('jobs', 'k0') !== null)!;
   const id = `w${service.workers.indexOf(owner) + 1}`;
   service.trouble = () => 'refuses';

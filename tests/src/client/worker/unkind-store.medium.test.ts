@@ -20,13 +20,11 @@ interface Scene {
   fateOf: (key: string) => Fate;
   /** Whether the store is fenced by the epoch alone, as programs of earlier releases have it. */
   knowsOnlyEpochs?: boolean;
-  /** Whether the program has `save`, beside an `unload` that does nothing. */
-  hasSave?: boolean;
   more?: { loadMs?: number | undefined; idleMs?: number; maxKeys?: number };
 }
 
-/** One shard whose changes reach the store only in `unload`. Each request runs as the tenant of its key. */
-function startShard({ fateOf, knowsOnlyEpochs, hasSave, more, ...traits }: Scene) {
+/** One shard whose changes reach the store only in `save`. Each request runs as the tenant of its key. */
+function startShard({ fateOf, knowsOnlyEpochs, more, ...traits }: Scene) {
   const world = new VirtualWorld();
   const { clock } = world.process('w1');
   const [store, referee] = [new Store(traits), new Referee(clock, GIVEN_UP_MS)];
@@ -37,17 +35,14 @@ function startShard({ fateOf, knowsOnlyEpochs, hasSave, more, ...traits }: Scene
   const { onActivate, onDeactivate } = stateByKey({
     ...{ clock, onError: () => {}, ...more },
     load: (key, call) => (seen.loads++, referee.call('load', key, 1, () => pool.load(key, claimOf(call)))),
-    unload(key, changes, call) {
+    save(key, changes, call) {
       if (tenant.getStore() !== undefined) seen.foreign.push(key);
-      return referee.call('unload', key, 1, () => pool.save(key, claimOf(call), changes));
+      return referee.call('save', key, 1, () => pool.save(key, claimOf(call), changes));
     },
-    ...(hasSave && {
-      save(key, changes, call) {
-        if (tenant.getStore() !== undefined) seen.foreign.push(key);
-        return referee.call('save', key, 1, () => pool.save(key, claimOf(call), changes));
-      },
-      unload: (key) => referee.call('unload', key, 1, async () => {}),
-    }),
+    unload(key) {
+      if (tenant.getStore() !== undefined) seen.foreign.push(key);
+      return referee.call('unload', key, 1, async () => {});
+    },
   });
   const state = onActivate(SHARD);
   let changes = 0;
@@ -102,7 +97,6 @@ it.each(seeds(200))('calls of a key never collide, and no change is lost, seed %
     ...{ knowsOnlyEpochs, pool: knowsOnlyEpochs ? 1_000 : 10, heedsSignals: random.chance(0.3) },
     fateOf: () => (random.chance(troubled) ? random.pick(troubles)() : { ms: 20, end: 'answers' }),
     more: { idleMs: random.pick([300, 3_000, 60_000]), maxKeys: random.pick([6, 100]) },
-    hasSave: seed % 4 < 2,
   });
   const keys = Array.from({ length: 10 }, (_, n) => `k${n}`);
   for (let n = 0; n < 400; n++)
@@ -199,7 +193,7 @@ it('a late value that fails on its aborted signal is unloaded, and loaded again'
   const { clock } = world.process('w1');
   let unloads = 0;
   const state = stateByKey({
-    ...{ clock, loadMs: 1_000, unload: () => void unloads++ },
+    ...{ clock, loadMs: 1_000, save() {}, unload: () => void unloads++ },
     load: (_key, { signal }) => sleep(clock, unloads === 0 ? 1_500 : 1).then(() => signal),
   }).onActivate(SHARD);
   const use = () =>

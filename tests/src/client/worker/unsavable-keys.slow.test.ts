@@ -25,8 +25,6 @@ async function longestGapMs(service: KeyedService, keys: string[], work: Promise
 }
 
 const ownerOf = ({ workers }: KeyedService, key: string) => workers.find((each) => each.owns('jobs', key))!;
-const neighbourOf = ({ keys }: KeyedService, key: string) =>
-  keys.find((other) => other !== key && shardOf(other, 8) === shardOf(key, 8))!;
 
 /** Keeps a key in use whenever this worker serves it, as a socket does whose client connects again. */
 async function hold({ clock }: KeyedService, worker: KeyedService['workers'][number], key: string) {
@@ -62,29 +60,35 @@ describe('a worker that stops', () => {
     },
   );
 
-  it('serves the other tenants while the saves of one are refused', async () => {
+  it('saves the other tenants while the saves of one are refused', async () => {
     const service = await KeyedService.start({ keys: 400, workers: 2, more: LONG_IDLE });
     const old = service.workers[0]!;
     const isDown = (key: string) => Number(key.slice(1)) % 3 === 0;
     service.trouble = (worker, key) => (worker === old.id && isDown(key) ? 'refuses' : null);
-    const asked = service.keys.filter((key) => old.owns('jobs', key) && !isDown(key));
-    expect(await longestGapMs(service, asked, old.close())).toBeLessThan(9_000);
+    const own = service.keys.filter((key) => old.owns('jobs', key));
+    await longestGapMs(
+      service,
+      own.filter((key) => !isDown(key)),
+      old.close(),
+    );
+    expect(await service.countLost()).toBe(own.filter(isDown).length);
   });
 
-  it.each([
-    ['refuses', 8_000],
-    ['hangs', 12_000],
-  ] as const)('serves the neighbours of a key whose save %s, and names that key', async (effect, mostMs) => {
-    const service = await KeyedService.start({ keys: 100, workers: 2, more: LONG_IDLE });
-    const old = ownerOf(service, 'k0');
-    service.trouble = (_, key, call) => (key === 'k0' && call === 'unload' ? effect : null);
-    expect(await longestGapMs(service, [neighbourOf(service, 'k0')], old.close())).toBeLessThan(mostMs);
-    expect(await old.stopped).toMatchObject({
-      message: expect.stringContaining('the key is "k0"'),
-      data: { unsaved: [{ names: ['k0'] }] },
-    });
-    expect(await service.countLost()).toBe(1);
-  });
+  it.each(['refuses', 'hangs'] as const)(
+    'holds up only the shard of a key whose save %s, and names that key',
+    async (effect) => {
+      const service = await KeyedService.start({ keys: 100, workers: 2, more: LONG_IDLE });
+      const old = ownerOf(service, 'k0');
+      service.trouble = (_, key, call) => (key === 'k0' && call === 'save' ? effect : null);
+      const others = service.keys.filter((key) => shardOf(key, 8) !== shardOf('k0', 8));
+      expect(await longestGapMs(service, others, old.close())).toBeLessThan(1_500);
+      expect(await old.stopped).toMatchObject({
+        message: expect.stringContaining('the key is "k0"'),
+        data: { unsaved: [{ names: ['k0'] }] },
+      });
+      expect(await service.countLost()).toBe(1);
+    },
+  );
 
   it.each([
     ['all of its few keys', 6, () => true],
@@ -94,7 +98,7 @@ describe('a worker that stops', () => {
     const old = ownerOf(service, 'k0');
     const doomed = service.keys.filter((key) => old.owns('jobs', key) && fails(key));
     service.trouble = (worker, key, call) =>
-      worker === old.id && call === 'unload' && fails(key) ? 'refuses' : null;
+      worker === old.id && call === 'save' && fails(key) ? 'refuses' : null;
     const closed = old.close();
     await service.world.advance(1_000);
     const fresh = Array.from({ length: 8 }, (_unused, n) => `new-${n}`);
@@ -102,40 +106,12 @@ describe('a worker that stops', () => {
     expect(await service.countLost()).toBe(doomed.length);
   });
 
-  it('lets a caller wait for a key whose save fails for a moment', async () => {
+  it('hands a key over once its save has ceased to fail', async () => {
     const service = await KeyedService.start({ keys: 100, workers: 2, more: LONG_IDLE });
     const [old, backAtMs] = [ownerOf(service, 'k0'), service.clock.now() + 7_000];
     service.trouble = (_, key) => (key === 'k0' && service.clock.now() < backAtMs ? 'refuses' : null);
-    void old.close();
-    await service.world.advance(5_000);
-    expect(await service.world.outcome(service.add('k0'))).toBe(2);
+    expect(await longestGapMs(service, ['k0'], old.close())).toBeLessThan(9_000);
     expect(await service.countLost()).toBe(0);
-  });
-
-  it('fails such a caller as soon as the shard leaves, since it would delay the other saves', async () => {
-    const service = await KeyedService.start({ keys: 100, workers: 2, more: LONG_IDLE });
-    const [{ clock, world }, old] = [service, ownerOf(service, 'k0')];
-    service.trouble = (_, key) => (key === 'k0' ? 'refuses' : null);
-    void old.close();
-    await world.advance(5_000);
-    service.trouble = (_, key) => (key === 'k0' ? 'hangs' : null);
-    let leftAtMs = NaN;
-    const used = old.run('jobs', 'k0', ({ state, leaving }) => {
-      leaving.addEventListener('abort', () => (leftAtMs = clock.now()));
-      return state.use('k0', () => {});
-    });
-    await expect(world.outcome(used)).rejects.toMatchObject({ data: { reason: 'unloading' } });
-    expect(clock.now() - leftAtMs).toBeLessThan(500);
-  });
-
-  it('also fails a caller who has waited since before the first failure', async () => {
-    const service = await KeyedService.start({ keys: 1, shards: 1, more: { idleMs: 1_000 } });
-    [service.trouble, service.queryMs] = [() => 'refuses', 3_000];
-    await service.world.advance(2_500);
-    const used = service.add('k0');
-    await service.world.advance(100);
-    void service.workers[0]!.close();
-    await expect(service.world.outcome(used)).rejects.toMatchObject({ data: { reason: 'unloading' } });
   });
 
   it('lets work that holds an unsaved value use it again', async () => {
@@ -184,12 +160,12 @@ describe('a worker that stops', () => {
   ])('loses no save that %s', async (_, lengths) => {
     const saved = new Set<string>();
     let calls = 0;
-    const unload = async (key: string, _value: unknown, { signal }: { signal: AbortSignal }) => {
+    const save = async (key: string, _value: unknown, { signal }: { signal: AbortSignal }) => {
       await sleep(service.clock, lengths[calls++]!);
       signal.throwIfAborted();
       saved.add(key);
     };
-    const service = await KeyedService.start({ keys: 2, shards: 1, more: { ...LONG_IDLE, unload } });
+    const service = await KeyedService.start({ keys: 2, shards: 1, more: { ...LONG_IDLE, save } });
     await service.world.outcome(service.workers[0]!.close());
     expect([calls, saved.size]).toEqual([3, 2]);
   });
@@ -197,12 +173,12 @@ describe('a worker that stops', () => {
   it('loses no change of a key that is in demand, and whose save takes 20 s', async () => {
     const service = await KeyedService.start({ keys: 1, workers: 2, more: LONG_IDLE });
     const old = ownerOf(service, 'k0');
-    service.extraMs = (worker, call) => (worker === old.id && call === 'unload' ? 20_000 : 0);
+    service.extraMs = (worker, call) => (worker === old.id && call === 'save' ? 20_000 : 0);
     await longestGapMs(service, ['k0'], old.close());
     expect([await old.stopped, await service.countLost()]).toEqual([null, 0]);
   });
 
-  it('serves each shard until its saves are about to begin', async () => {
+  it('serves its shards while it saves most of their keys', async () => {
     const service = await KeyedService.start({
       keys: 1_600,
       workers: 2,
@@ -212,15 +188,15 @@ describe('a worker that stops', () => {
     });
     const old = service.workers[0]!;
     const asked = old.shards().map(({ shard }) => service.keys.find((key) => shardOf(key, 64) === shard)!);
-    service.extraMs = (worker, call) => (worker === old.id && call === 'unload' ? 250 : 0);
+    service.extraMs = (worker, call) => (worker === old.id && call === 'save' ? 100 : 0);
     const beganAtMs = service.clock.now();
-    expect(await longestGapMs(service, asked, old.close())).toBeLessThan(7_000);
-    // The store needs 20 s for the 800 saves.
-    expect(service.clock.now() - beganAtMs).toBeLessThan(23_000);
+    expect(await longestGapMs(service, asked, old.close())).toBeLessThan(2_500);
+    // The store needs 8 s for the 800 saves.
+    expect(service.clock.now() - beganAtMs).toBeLessThan(13_000);
     expect([service.errors, await service.countLost()]).toEqual([[], 0]);
   });
 
-  it('lets all shards go at once if its saves need all of its time', async () => {
+  it('loses nothing if its saves need nearly all of its time', async () => {
     const service = await KeyedService.start({
       keys: 2_200,
       workers: 2,
@@ -239,7 +215,7 @@ describe('a worker that stops', () => {
 
 it('a drain ends although a key that is in demand takes 12 s to save', async () => {
   const service = await KeyedService.start({ keys: 1, shards: 1, more: LONG_IDLE });
-  service.extraMs = (worker, call) => (worker === 'w1' && call === 'unload' ? 12_000 : 0);
+  service.extraMs = (worker, call) => (worker === 'w1' && call === 'save' ? 12_000 : 0);
   service.callEvery(200);
   await service.join('w2');
   await service.world.call('broker.drain', { id: 'w1' });
@@ -253,7 +229,7 @@ it.each(['refuses', 'hangs'] as const)(
     const service = await KeyedService.start({ keys: 100, more: LONG_IDLE });
     const [{ world }, shard] = [service, `jobs/${shardOf('k0', 8)}`];
     service.trouble = (worker, key, call) =>
-      worker === 'w1' && key === 'k0' && call === 'unload' ? effect : null;
+      worker === 'w1' && key === 'k0' && call === 'save' ? effect : null;
     await expect(world.call('shard.discardUnsaved', { shard })).rejects.toMatchObject({ code: 'refused' });
     await service.join('w2');
     await world.call('broker.drain', { id: 'w1' });
@@ -281,7 +257,7 @@ it('an operator ends a drain at once that a room holds up', async () => {
   // This loads the command's modules, which would otherwise take an unknown amount of virtual time.
   await runCli(['shard', 'discard-unsaved', '--help']);
   const service = await KeyedService.start({ keys: 1, shards: 1, more: LONG_IDLE });
-  service.trouble = (worker, _, call) => (worker === 'w1' && call === 'unload' ? 'refuses' : null);
+  service.trouble = (worker, _, call) => (worker === 'w1' && call === 'save' ? 'refuses' : null);
   void hold(service, service.workers[0]!, 'k0');
   await service.join('w2');
   await service.world.call('broker.drain', { id: 'w1' });
@@ -314,14 +290,14 @@ it('a hand-over waits for work that uses a key outside of a request', async () =
 
 it.each([
   ['ends with the signal of its request', {}],
-  ['never ends, if there is nothing to save', { unload: undefined }],
+  ['never ends, if there is nothing to save', { save: undefined }],
 ])('a hand-over is not delayed by work that %s', async (_, more) => {
   const service = await KeyedService.start({ keys: 1, shards: 1, more });
   const w1 = service.workers[0]!;
   const { state, signal } = await w1.run('jobs', 'k0', (shard) => shard);
   void state.use(
     'k0',
-    () => new Promise((resolve) => 'unload' in more || signal.addEventListener('abort', resolve)),
+    () => new Promise((resolve) => 'save' in more || signal.addEventListener('abort', resolve)),
   );
   await service.world.advance(10);
   const beganMs = service.clock.now();
@@ -335,7 +311,7 @@ describe('a new release', () => {
     const service = await KeyedService.start({ keys: 100, workers: 2, shards: 12, more: LONG_IDLE });
     await service.world.advance(15_000);
     service.trouble = (worker, _, call) =>
-      isBroken && worker.startsWith('new') && call === 'unload' ? 'refuses' : null;
+      isBroken && worker.startsWith('new') && call === 'save' ? 'refuses' : null;
     return service;
   }
 
@@ -352,7 +328,7 @@ describe('a new release', () => {
   });
 
   it.each([0, 50])(
-    'unloads a value early only once its requests have ended, here %i ms apart',
+    'saves at once, also what requests change after their use, here %i ms apart',
     async (apartMs) => {
       const service = await rollout(false);
       const fresh = await service.join('new1', 'v2');
@@ -365,14 +341,14 @@ describe('a new release', () => {
           counter.count++;
         });
       await service.world.outcome(Promise.all([addAfterUse(50), addAfterUse(50 + apartMs)]));
-      await service.world.advance(100);
+      await service.world.advance(1_000);
       expect(service.stored.get(key)).toBe(3);
     },
   );
 
   it('whose saves take 12 s passes its trial, and health passes meanwhile', async () => {
     const service = await rollout(false);
-    service.extraMs = (worker, call) => (worker === 'new1' && call === 'unload' ? 12_000 : 0);
+    service.extraMs = (worker, call) => (worker === 'new1' && call === 'save' ? 12_000 : 0);
     service.callEvery(20);
     const fresh = await service.join('new1', 'v2');
     for (let seconds = 0; seconds < 20; seconds++) {

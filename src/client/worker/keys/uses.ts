@@ -1,0 +1,118 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import type { Clock } from '../../../platform/clock.ts';
+import { ResettableTimer } from '../../../platform/resettable-timer.ts';
+
+/** A call that has run for this long holds its value, as a socket does, and no save waits for it, ms. */
+const HOLDS_MS = 3_000;
+/** How long new calls wait at most if the value is held, ms. Its young calls may all be sockets too. */
+const HELD_WAIT_MS = 250;
+const REVIEW_MS = 50;
+
+/** A call of `use`. It is *young* until it ends, or has run for `HOLDS_MS`. */
+interface Use {
+  readonly beganAtMs: number;
+  isYoung: boolean;
+}
+
+interface Search {
+  readonly sinceMs: number;
+  readonly onGap: () => void;
+  /** The calls that wait, or `null` while new calls may begin. */
+  waiting: (() => void)[] | null;
+}
+
+/** The call in whose work the present code runs. Before Node 24 this slows every promise down, so it is on only during a search. */
+const present = new AsyncLocalStorage<Use>();
+let searches = 0;
+
+/**
+ * The calls of `use` that work on one value. It finds a *gap* for a save: a moment in which no call is in the middle of a change.
+ *
+ * If calls overlap and leave no gap for `HOLDS_MS`, new calls wait for the young ones, which takes that long again at most.
+ * A call from the work of a young one never waits, since the two would wait for each other.
+ */
+export class Uses {
+  readonly #clock: Clock;
+  readonly #timer: ResettableTimer;
+  /** The young calls, the oldest first. */
+  readonly #young = new Set<Use>();
+  #running = 0;
+  #search: Search | null = null;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#timer = new ResettableTimer(clock);
+  }
+
+  get isInUse(): boolean {
+    return this.#running > 0;
+  }
+
+  get isSearching(): boolean {
+    return this.#search !== null;
+  }
+
+  get isInGap(): boolean {
+    for (const use of this.#young) {
+      if (this.#clock.now() - use.beganAtMs < HOLDS_MS) return false;
+      this.#age(use);
+    }
+    return true;
+  }
+
+  /** Returns what a new call must wait for, or `null` if it may begin. */
+  admit(): Promise<void> | null {
+    const waiting = this.#search?.waiting;
+    if (!waiting || present.getStore()?.isYoung === true) return null;
+    return new Promise((resolve) => waiting.push(resolve));
+  }
+
+  async run<T>(work: () => T | Promise<T>): Promise<T> {
+    const use = { beganAtMs: this.#clock.now(), isYoung: true };
+    this.#young.add(use);
+    this.#running++;
+    try {
+      return await (this.#search === null ? work() : present.run(use, work));
+    } finally {
+      this.#running--;
+      this.#age(use);
+      this.#review();
+    }
+  }
+
+  /** Calls `onGap` in the next gap, which may be now. It must read the value before it returns. This replaces an earlier search. */
+  search(onGap: () => void): void {
+    this.#endSearch();
+    if (this.isInGap) return onGap();
+    searches++;
+    this.#search = { sinceMs: this.#clock.now(), onGap, waiting: null };
+    this.#review();
+  }
+
+  #endSearch(): void {
+    if (this.#search === null) return;
+    for (const resume of this.#search.waiting ?? []) resume();
+    this.#search = null;
+    this.#timer.clear();
+    if (--searches === 0) present.disable();
+  }
+
+  #review(): void {
+    const search = this.#search;
+    if (search === null) return;
+    const waitedMs = this.#clock.now() - search.sinceMs - HOLDS_MS;
+    const isInGap = this.isInGap;
+    const isHeld = this.#running > this.#young.size;
+    if (isInGap || waitedMs >= (isHeld ? HELD_WAIT_MS : HOLDS_MS)) {
+      this.#endSearch();
+      return search.onGap();
+    }
+    if (waitedMs >= 0) search.waiting ??= [];
+    if (!this.#timer.isSet) this.#timer.set(() => this.#review(), REVIEW_MS);
+  }
+
+  #age(use: Use): void {
+    use.isYoung = false;
+    this.#young.delete(use);
+  }
+}

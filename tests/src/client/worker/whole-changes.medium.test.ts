@@ -1,0 +1,97 @@
+// A save sees a value between two changes, and no call waits long for that.
+import { expect, it } from 'vitest';
+import { stateByKey, type KeyedState } from '../../../../src/client/index.ts';
+import { sleep } from '../../../../src/platform/waits.ts';
+import { ServiceWorld } from '../../../support/worlds/service-world.ts';
+
+type Account = { taken: number; given: number };
+
+async function startBank() {
+  const world = await ServiceWorld.start();
+  const { clock } = world.process('store');
+  const seen = { halves: 0, savedAtMs: [clock.now()], longestWaitMs: 0, stored: 0 };
+  const keyed = stateByKey<Account>({
+    clock,
+    load: () => ({ taken: 0, given: 0 }),
+    save(key, { taken, given }) {
+      if (taken !== given) seen.halves++;
+      if (key === 'a') seen.savedAtMs.push(clock.now());
+      if (key === 'a') seen.stored = given;
+    },
+  });
+  const resources = { jobs: { shards: 1 } };
+  const [worker] = await world.workers<['w1'], KeyedState<Account>>(['w1'], { resources, ...keyed });
+  const use = (key: string, work: (account: Account) => unknown) => {
+    const askedAtMs = clock.now();
+    return worker.run('jobs', key, ({ state }) =>
+      state.use(key, (account) => {
+        seen.longestWaitMs = Math.max(seen.longestWaitMs, clock.now() - askedAtMs);
+        return work(account);
+      }),
+    );
+  };
+  const transfer = (key: string, between: () => unknown) =>
+    use(key, async (account) => {
+      account.taken++;
+      await between();
+      account.given++;
+    });
+  /** Begins the work again and again for 100 s, and returns the longest time without a save of `a`. */
+  const repeat = async (everyMs: number, work: () => Promise<unknown>) => {
+    for (let atMs = 0; atMs < 100_000; atMs += everyMs) clock.setTimeout(() => void work(), atMs);
+    await world.advance(100_000);
+    const times = [...seen.savedAtMs, clock.now()];
+    return Math.max(...times.slice(1).map((atMs, n) => atMs - times[n]!));
+  };
+  return { world, clock, seen, use, transfer, repeat };
+}
+
+it.each([
+  { everyMs: 60, workMs: 50, mostWaitMs: 0 },
+  { everyMs: 20, workMs: 50, mostWaitMs: 50 },
+  { everyMs: 100, workMs: 2_500, mostWaitMs: 2_500 },
+])('no save runs inside an await of a call: %o', async ({ everyMs, workMs, mostWaitMs }) => {
+  const { clock, seen, transfer, repeat } = await startBank();
+  expect(await repeat(everyMs, () => transfer('a', () => sleep(clock, workMs)))).toBeLessThan(31_000);
+  expect(seen.halves).toBe(0);
+  expect(seen.longestWaitMs).toBeLessThanOrEqual(mostWaitMs);
+});
+
+it.each(['a', 'b'])('a call of the key %s that is nested in another does not wait for it', async (inner) => {
+  const { clock, seen, use, transfer, repeat } = await startBank();
+  const nested = (outer: string, key: string) =>
+    transfer(outer, () => sleep(clock, 50).then(() => use(key, () => sleep(clock, 10))));
+  expect(await repeat(20, () => Promise.all([nested('a', inner), nested(inner, 'a')]))).toBeLessThan(31_000);
+  expect(seen.halves).toBe(0);
+  expect(seen.longestWaitMs).toBeLessThan(200);
+});
+
+it('a room that sockets join all the time is saved in time, and its messages hardly wait', async () => {
+  const { clock, seen, use, transfer, repeat } = await startBank();
+  const join = () => use('a', () => new Promise(() => {}));
+  expect(await repeat(500, () => Promise.race([join(), transfer('a', () => sleep(clock, 50))]))).toBeLessThan(
+    31_000,
+  );
+  expect(seen.halves).toBe(0);
+  expect(seen.longestWaitMs).toBeLessThanOrEqual(300);
+});
+
+it('the last save of a lease waits for a call under way', async () => {
+  const { world, clock, seen, transfer } = await startBank();
+  const next = () => {
+    transfer('a', () => sleep(clock, 400)).catch(() => {});
+    clock.setTimeout(next, 100);
+  };
+  next();
+  await world.advance(1_000);
+  for (const { process } of world.nodes) process.stall();
+  await world.advance(10_000);
+  expect(seen.halves).toBe(0);
+  expect(seen.stored).toBeGreaterThan(10);
+});
+
+it('unload without save is refused, with what to write', () => {
+  expect(() => stateByKey({ load: () => 0, unload() {} })).toThrow(
+    /add save\(\) \{\}.*do not add to what is stored/,
+  );
+});
