@@ -76,7 +76,8 @@ async function cancelOrReorder(context: Context, cluster: Cluster, done: Cancell
   }
   // Kafka refuses a reassignment that names a broker that is down, and may refuse one that names a cordoned broker.
   const orderable = misordered(context, cluster, done.asked).filter(
-    (move) => !move.from.some((id) => isDown(cluster, id)) && cordons.refusedIn(reversed(move)) === undefined,
+    (move) =>
+      !move.from.some((id) => isDown(cluster, id)) && cordons.refusedIn(reversed(move), cluster).length === 0,
   );
   if (orderable.length === 0) return false;
   noteOnce(
@@ -116,7 +117,7 @@ function describeResult(context: Context, cluster: Cluster, { asked }: Cancellin
   };
   const left = misordered(context, cluster, asked);
   const cordoned = ascending(
-    new Set(left.flatMap((move) => context.cordons.refusedIn(reversed(move)) ?? [])),
+    new Set(left.flatMap((move) => context.cordons.refusedIn(reversed(move), cluster))),
   );
   const remedy =
     cordoned.length === 0

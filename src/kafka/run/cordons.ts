@@ -13,8 +13,8 @@ export class Cordons {
   readonly #refused = new Set<number>();
   /** Whether Kafka has refused a target in which the cordoned broker only kept its replica. */
   #refusesKeeping = false;
-  /** The moves that the run has left out, each with its cordoned broker. */
-  readonly #leftOut = new Map<Move, number>();
+  /** The moves that the run has left out, each with its cordoned brokers. */
+  readonly #leftOut = new Map<Move, readonly number[]>();
 
   get hasLeftOut(): boolean {
     return this.#leftOut.size > 0;
@@ -26,24 +26,30 @@ export class Cordons {
     this.#refusesKeeping ||= moves.some((move) => move.from.includes(refusals.get(nameOf(move)) ?? NaN));
   }
 
-  /** Returns a broker of the target for which Kafka's earlier refusals show that it would refuse this move too. */
-  refusedIn({ from, to }: Move): number | undefined {
-    return (this.#refusesKeeping ? to : without(to, from)).find((id) => this.#refused.has(id));
+  /**
+   * Returns the cordoned brokers of the target, if Kafka's earlier refusals show that it would refuse this move too. A refusal
+   * names only the first such broker, so the poll adds the others.
+   */
+  refusedIn({ from, to }: Move, { cordoned }: Cluster): number[] {
+    const named = this.#refusesKeeping ? to : without(to, from);
+    const isRefused = named.some((id) => this.#refused.has(id));
+    return isRefused ? ascending(named.filter((id) => this.#refused.has(id) || cordoned.includes(id))) : [];
   }
 
   /** Leaves the move out, if a cordon rules it out. Returns a line for the operator then, and otherwise `null`. */
   leaveOut(move: Move, cluster: Cluster, { isRepair }: { readonly isRepair: boolean }): string | null {
     // Other moves wait for a cordon that the polls show, but a repair must not hold up the repairs after it.
-    const broker = this.refusedIn(move) ?? (isRepair ? cordonedReceiver(move, cluster) : undefined);
-    if (broker === undefined) return null;
-    this.#leftOut.set(move, broker);
-    return `Kafka refuses the moves that name the cordoned broker ${broker}, so the run leaves them out`;
+    const refused = this.refusedIn(move, cluster);
+    const brokers = refused.length === 0 && isRepair ? cordonedReceivers(move, cluster) : refused;
+    if (brokers.length === 0) return null;
+    this.#leftOut.set(move, brokers);
+    return `Kafka refuses the moves that name the cordoned ${brokersText(brokers)}, so the run leaves them out`;
   }
 
   /** @throws EvenkeelError `conflict` if the run has left moves out */
   check(): void {
     if (!this.hasLeftOut) return;
-    const brokers = ascending(new Set(this.#leftOut.values()));
+    const brokers = ascending(new Set([...this.#leftOut.values()].flat()));
     const partitions = [...this.#leftOut.keys()].map(nameOf);
     throw new EvenkeelError(
       'conflict',
@@ -53,9 +59,10 @@ export class Cordons {
   }
 }
 
-/** Returns a broker that is to get a new replica, and that the poll shows as cordoned. */
-export function cordonedReceiver(move: Move, cluster: Cluster): number | undefined {
-  return without(move.to, partitionIn(cluster, move)!.replicas).find((id) => cluster.cordoned.includes(id));
+/** Returns the brokers that are to get a new replica, and that the poll shows as cordoned. */
+export function cordonedReceivers(move: Move, cluster: Cluster): number[] {
+  const receivers = without(move.to, partitionIn(cluster, move)!.replicas);
+  return ascending(receivers.filter((id) => cluster.cordoned.includes(id)));
 }
 
 export function uncordonText(brokers: readonly number[]): string {

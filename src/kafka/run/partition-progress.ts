@@ -1,8 +1,8 @@
 import { ascending, isSameOrder, nameOf, without, type Replicas } from '../model.ts';
 import { reversed, type Move, type Steps } from '../steps.ts';
-import { brokersText, listed } from '../words.ts';
+import { brokersAre, brokersText, listed } from '../words.ts';
 import { isDown, originIn, partitionIn, type Cluster } from './polls/cluster.ts';
-import { cordonedReceiver, uncordonText } from './cordons.ts';
+import { cordonedReceivers, uncordonText } from './cordons.ts';
 
 const BELOW_MINIMUM =
   'without their new replicas they would fall below min.insync.replicas, which needs --below-min-isr';
@@ -75,9 +75,9 @@ export function changeText(move: Move, cluster: Cluster): string {
  */
 export function whyNotStart(move: Move, cluster: Cluster): string | null {
   const { replicas } = partitionIn(cluster, move)!;
-  const cordoned = cordonedReceiver(move, cluster);
-  if (cordoned !== undefined)
-    return `broker ${cordoned} is cordoned, and takes no new replica until you ${uncordonText([cordoned])}`;
+  const cordoned = cordonedReceivers(move, cluster);
+  if (cordoned.length > 0)
+    return `${brokersAre(cordoned)} cordoned, and ${cordoned.length === 1 ? 'takes' : 'take'} no new replica until you ${uncordonText(cordoned)}`;
   if (move.to.length >= replicas.length) return whyNoCopy(move, cluster);
   const minInSync = cluster.topics.get(move.topic)!.minInSync ?? 1;
   if (move.to.length < minInSync && replicas.length >= minInSync)

@@ -127,6 +127,17 @@ function testCordons(letsCordonedKeep: boolean): void {
     expect(notes.some(({ detail }) => detail.includes('uncordon broker 4'))).toBe(!letsCordonedKeep);
   });
 
+  it('names both cordoned brokers of a partition whose drain it cancels', async () => {
+    const kafka = new FakeKafka([1, 2, 3, 4, 5], topic('t', '4,5,1'));
+    kafka.letsCordonedKeep = letsCordonedKeep;
+    for (const id of [4, 5]) kafka.brokers.get(id)!.configs.set(KEY, '*');
+    const operator = new Operator(kafka, { remove: [4, 5], cordoned: [4, 5] });
+    operator.after('--execute', () => operator.interrupt());
+    await expect(operator.finish()).rejects.toThrow('interrupted');
+    const { notes } = await operator.cancel();
+    expect(notes.some(({ detail }) => detail.includes('uncordon brokers 4, 5'))).toBe(!letsCordonedKeep);
+  });
+
   it('goes on with the other repairs if a cordon that the plan did not know rules some out', async () => {
     const kafka = clusterWith([]);
     kafka.stop(4);

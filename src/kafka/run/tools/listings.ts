@@ -2,10 +2,11 @@ import { readBrokerConfigs } from '../../input/broker-configs.ts';
 import { readBrokers } from '../../input/brokers.ts';
 import { readLogDirs } from '../../input/log-dirs.ts';
 import { readTopics } from '../../input/topics.ts';
-import { CallFailure } from '../call-failure.ts';
+import { CallFailure, NO_TOPIC } from '../call-failure.ts';
 import type { ClientOptions, Leniency, Survey } from '../client.ts';
 import { doWithout, isOptional, LISTINGS, type ListingName } from '../listings.ts';
-import { explained } from './failures.ts';
+import { explained, type ToolResult } from './failures.ts';
+import { neededRights, type Call } from './rights.ts';
 import { findTools } from './tools.ts';
 
 const ARGUMENTS: Record<ListingName, readonly string[]> = {
@@ -36,13 +37,7 @@ export async function listWithTools(
     }
     // Most clusters have no cordon, so only a tool that fails is worth a note.
     if (result === null && name === 'configs') continue;
-    const reason =
-      result === null
-        ? 'it is not among the tools'
-        : result.isOk
-          ? 'it has listed nothing'
-          : explained(result, call, texts.size > 0);
-    doWithout(name, new CallFailure(call.tool, reason), options.note);
+    doWithout(name, new CallFailure(call.tool, whyUnlisted(result, call, texts.size > 0)), options.note);
   }
   const survey: Survey = { texts };
   for (const [name, text] of texts) {
@@ -53,4 +48,11 @@ export async function listWithTools(
     if (name === 'configs') survey.configs = readBrokerConfigs(text);
   }
   return survey;
+}
+
+/** Kafka leaves out what its user may not see, and reports no error. */
+function whyUnlisted(result: ToolResult | null, call: Call, hasReached: boolean): string {
+  if (result === null) return 'it is not among the tools';
+  if (!result.isOk) return explained(result, call, hasReached);
+  return call.tool === LISTINGS.topics.tool ? NO_TOPIC : `it has listed nothing. ${neededRights(call)}`;
 }

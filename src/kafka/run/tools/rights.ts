@@ -15,7 +15,11 @@ const REFUSAL = /authorization|not authorized|needs \w+ permission/i;
 
 /** Returns which ACL the user lacks, or `undefined` if the call has failed for another reason. */
 export function missingRight(call: Call, reason: string): string | undefined {
-  if (!REFUSAL.test(reason)) return undefined;
+  return REFUSAL.test(reason) ? neededRights(call, reason) : undefined;
+}
+
+/** Says which ACLs the call needs. Kafka's reason for a refusal narrows them down. */
+export function neededRights(call: Call, reason = ''): string {
   const { cluster, topic } = rightsFor(call);
   const isAboutTopic = topic !== undefined && /Topic ?authorization|access topics/i.test(reason);
   const isAboutCluster = cluster !== undefined && /Cluster ?authorization|needs \w+ permission/i.test(reason);
