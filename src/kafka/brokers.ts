@@ -38,7 +38,7 @@ export interface Brokers {
    */
   readonly targets: readonly number[];
   /**
-   * The targets that are cordoned or look broken. A plan gives them no new copy or leadership. Each has the reason, as a
+   * The targets that are cordoned, look broken or are full. A plan gives them no new copy or leadership. Each has the reason, as a
    * phrase for messages, such as `is cordoned`.
    */
   readonly closed: ReadonlyMap<number, string>;
@@ -170,6 +170,17 @@ export function withCordonedRemoved(brokers: Brokers): Brokers {
     ...brokers,
     targets: targets.filter((id) => !cordoned.has(id)),
     removed: new Set([...removed, ...cordoned]),
+  };
+}
+
+/** Returns the brokers for a plan that gives these full ones nothing new. */
+export function withFullClosed(brokers: Brokers, full: readonly number[]): Brokers {
+  const text =
+    'these brokers lack the space for their share, so the plan gives them no new replica or leadership';
+  return {
+    ...brokers,
+    closed: new Map([...brokers.closed, ...full.map((id) => [id, 'is full'] as const)]),
+    notes: [...brokers.notes, ...noteOn('broker_full', text, full)],
   };
 }
 

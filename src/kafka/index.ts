@@ -11,6 +11,7 @@ export {
   nameOf,
   RACK_POLICIES,
   TOPIC_NAME,
+  type Capacities,
   type Listing,
   type Loads,
   type Note,
@@ -39,7 +40,6 @@ export type { RunResult } from './run/ending/result.ts';
 export { openWorkspace } from './run/directory/workspace.ts';
 export { DEFAULT_THROTTLE_BYTES, reversePlan, type Step, type Steps } from './steps.ts';
 export type { Disk } from './input/log-dirs.ts';
-export type { Capacities } from './plan/capacity.ts';
 export type { RackFigures } from './racks.ts';
 export { topicArguments } from './run/tools/topic-command.ts';
 export { brokersText } from './words.ts';

@@ -70,6 +70,7 @@ export interface Note {
     | 'keys_move'
     | 'maybe_partial'
     | 'broker_broken'
+    | 'broker_full'
     | 'cordoned'
     | 'no_match'
     | 'fewer_replicas'
@@ -181,3 +182,9 @@ export function groupBy<Item, Key>(items: Iterable<Item>, keyOf: (item: Item) =>
 export function topicOf(name: string): string {
   return name.slice(0, name.lastIndexOf('-'));
 }
+
+/**
+ * The most bytes of partitions that each broker may have. The key `null` gives the capacity of all brokers
+ * that are not listed.
+ */
+export type Capacities = ReadonlyMap<number | null, number>;

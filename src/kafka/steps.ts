@@ -29,6 +29,8 @@ export interface Steps {
   readonly removed: readonly number[];
   /** The brokers that must lead nothing at the end. */
   readonly demoted: readonly number[];
+  /** The most bytes of partitions that each broker may have, if the plan was made with `--capacity`. */
+  readonly capacity?: ReadonlyMap<number, number>;
   /** Every topic of the listing, with its `TopicId` if that is known. */
   readonly topics: ReadonlyMap<string, string | null>;
 }

@@ -36,6 +36,7 @@ export function renderFiles(plan: Plan, options: FileOptions = {}): Map<string, 
     removed: [...plan.brokers.removed].sort((a, b) => a - b),
     demoted: [...plan.brokers.demoted].sort((a, b) => a - b),
     steps: buildSteps(plan),
+    ...(plan.capacity.size > 0 && { capacity: plan.capacity }),
     topics: new Map(plan.listing.topics.map(({ name, id }) => [name, id])),
   };
   const { steps } = stored;

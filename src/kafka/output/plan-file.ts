@@ -7,7 +7,8 @@ import { invalid } from '../words.ts';
 import { listsJson } from './json.ts';
 
 export const PLAN_JSON = 'plan.json';
-const FORMAT = 1;
+/** Format 2 adds `capacity`. A plan without it keeps format 1, so that earlier releases can run it. */
+const FORMAT = 2;
 
 const id = z.int().min(0);
 const topic = z.string().regex(TOPIC_NAME);
@@ -19,16 +20,18 @@ const DOCUMENT = z.object({
   throttleBytes: z.int().min(1),
   removed: z.array(id),
   demoted: z.array(id),
+  capacity: z.array(z.object({ broker: id, bytes: z.number().min(0) })).optional(),
   steps: z.array(z.object({ name: z.string(), kind: z.enum(STEP_KINDS) })),
   moves: z.array(z.object({ step: z.string(), topic, partition: id, from: replicas, to: replicas })),
   topics: z.array(z.object({ name: topic, id: z.string().nullable() })),
 });
 
 /** Returns the text of `plan.json`. */
-export function planJson({ steps, topics, ...rest }: Steps): string {
+export function planJson({ steps, topics, capacity, ...rest }: Steps): string {
   return listsJson({
-    format: FORMAT,
+    format: capacity === undefined ? 1 : FORMAT,
     ...rest,
+    ...(capacity && { capacity: [...capacity].map(([broker, bytes]) => ({ broker, bytes })) }),
     steps: steps.map(({ name, kind }) => ({ name, kind })),
     moves: steps.flatMap(({ name, moves }) => moves.map((move) => ({ step: name, ...move }))),
     topics: [...topics].map(([name, topicId]) => ({ name, id: topicId })),
@@ -45,7 +48,7 @@ export function readPlanJson(text: string, source: string): Steps {
   if (document === undefined) throw paste.unrecognised('a plan of evenkeel kafka plan');
   const { format } = paste.checked(z.object({ format: id }), document.value, 'plan JSON');
   if (format > FORMAT) throw newerFormat(source, format, FORMAT);
-  const { steps, moves, topics, ...rest } = paste.checked(DOCUMENT, document.value, 'plan JSON');
+  const { steps, moves, topics, capacity, ...rest } = paste.checked(DOCUMENT, document.value, 'plan JSON');
   const twice = [...groupBy(moves, nameOf)].find(([, own]) => own.length > 1);
   if (twice !== undefined) throw invalid(`${source} moves ${twice[0]} twice`);
   const byStep = groupBy(moves, ({ step }) => step);
@@ -54,6 +57,7 @@ export function readPlanJson(text: string, source: string): Steps {
   if (unlisted !== undefined) throw invalid(`${source} has moves of step ${unlisted}, but no such step`);
   return {
     ...rest,
+    ...(capacity && { capacity: new Map(capacity.map(({ broker, bytes }) => [broker, bytes])) }),
     steps: steps.map((step) => ({
       ...step,
       moves: (byStep.get(step.name) ?? []).map(({ step: _name, ...move }) => move),

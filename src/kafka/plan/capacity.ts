@@ -9,6 +9,7 @@ import {
   nameOf,
   partitionsOf,
   without,
+  type Capacities,
   type Listing,
   type Note,
   type Partition,
@@ -19,7 +20,7 @@ import type { Batch } from './batches.ts';
 import { lacksSize } from './change.ts';
 
 /**
- * A note names a broker whose space is unknown if its bytes grow by this factor, and exceed those of
+ * A broker whose space is unknown needs a capacity if its bytes grow by this factor, and exceed those of
  * today's fullest broker.
  */
 const NOTABLE_GROWTH = 1.25;
@@ -28,11 +29,20 @@ const RESERVE = 0.1;
 /** The end of a refusal, which a plan of the repairs alone leaves out when it quotes one. */
 export const NOT_WRITTEN = '. No plan was written';
 
-/**
- * The most bytes of partitions that each broker may have. The key `null` gives the capacity of all brokers
- * that are not listed.
- */
-export type Capacities = ReadonlyMap<number | null, number>;
+/** Returns the capacity of a broker, or `null` if none covers it. */
+export function capacityOf(capacities: Capacities | undefined, id: number): number | null {
+  return capacities?.get(id) ?? capacities?.get(null) ?? null;
+}
+
+/** The refusal of a plan that would take brokers beyond their limits. */
+export class Overfilled extends EvenkeelError {
+  readonly brokers: readonly number[];
+
+  constructor(over: readonly DiskUse[]) {
+    super('refused', refusalText(over));
+    this.brokers = over.map(({ id }) => id);
+  }
+}
 
 export interface CapacityOptions {
   readonly capacity?: Capacities | undefined;
@@ -60,6 +70,8 @@ export interface DiskUse {
   readonly disk: Disk | null;
   /** The most bytes that either of the two allows, or `Infinity` if both are unknown. */
   readonly limit: number;
+  /** Whether the limit is unknown, although the broker grows notably. */
+  readonly growsUnchecked: boolean;
 }
 
 /**
@@ -82,7 +94,7 @@ export function checkCapacityOptions({ capacity, sizes }: CapacityOptions, { liv
 /**
  * Simulates the brokers' disk use through the batches. It assumes the worst case, in which all new copies of
  * a batch are complete before any old one is deleted.
- * @throws EvenkeelError `refused`, with the figures, if a copy would exceed a broker's limit
+ * @throws EvenkeelError `refused`, with the figures, if a copy would exceed a broker's limit, or an unknown one
  */
 export function checkedDiskUse(
   listing: Listing,
@@ -91,7 +103,6 @@ export function checkedDiskUse(
 ): DiskUse[] {
   const { sizes, capacity, disks, onDisk } = options;
   if (sizes === undefined) return [];
-  const capacityOf = (id: number): number | null => capacity?.get(id) ?? capacity?.get(null) ?? null;
   const all = partitionsOf(listing.topics);
   const now = bytesNow(all, sizes, onDisk);
   const bytes = new Map(now);
@@ -104,7 +115,8 @@ export function checkedDiskUse(
       const name = nameOf(change.partition);
       for (const id of without(change.to, change.partition.replicas)) {
         if (kind !== 'restore') canWait.add(id);
-        const needsSize = capacityOf(id) !== null || (kind !== 'restore' && disks?.has(id) === true);
+        const needsSize =
+          capacityOf(capacity, id) !== null || (kind !== 'restore' && disks?.has(id) === true);
         if (needsSize && lacksSize(change, sizes)) unsized.add(name);
         add(bytes, id, sizes.get(name) ?? 0);
         if (bytes.get(id)! > (peaks.get(id)?.peak ?? -1))
@@ -118,17 +130,20 @@ export function checkedDiskUse(
     throw invalid(
       `the space on the disks cannot be checked, since the plan copies partitions of unknown size: ${listed([...unsized])}. List all log directories again, or leave those topics out with --exclude`,
     );
+  const fullest = Math.max(...bytesNow(all, sizes, undefined).values());
   const uses = ascending(peaks.keys()).map((id): DiskUse => {
     const use = {
       id,
       now: now.get(id) ?? 0,
       ...peaks.get(id)!,
       end: bytes.get(id)!,
-      capacity: capacityOf(id),
+      capacity: capacityOf(capacity, id),
+      growsUnchecked: false,
     };
     const disk = disks?.get(id);
-    if (use.capacity !== null || disk === undefined)
-      return { ...use, disk: null, limit: use.capacity ?? Infinity };
+    if (use.capacity !== null) return { ...use, disk: null, limit: use.capacity };
+    const growsUnchecked = use.peak > Math.max(use.now * NOTABLE_GROWTH, fullest);
+    if (disk === undefined) return { ...use, disk: null, limit: Infinity, growsUnchecked };
     const stored = [...(onDisk?.get(id)?.values() ?? [])].reduce((total, size) => total + size, 0);
     return { ...use, disk, limit: stored + roomOn(disk, use.end <= use.now || !canWait.has(id)) };
   });
@@ -137,11 +152,49 @@ export function checkedDiskUse(
     sizes,
     uses.filter((use) => use.capacity !== null),
   );
+  checkLimits(uses, batches);
+  return uses;
+}
+
+function checkLimits(uses: readonly DiskUse[], batches: readonly Batch[]): void {
   // A broker that is already above its limit may still get copies, as long as it does not grow beyond
   // today's use.
   const over = uses.filter((use) => use.peak > Math.max(use.limit, use.now));
-  if (over.length > 0) throw new EvenkeelError('refused', refusalText(over));
-  return uses;
+  if (over.length > 0) throw new Overfilled(over);
+  // A dead replica is the greater risk, so a broker that gets only repairs needs no known limit.
+  const getsMoreThanRepairs = (id: number): boolean =>
+    batches.some(
+      ({ need, changes }) =>
+        need !== 'repair' &&
+        changes.some(({ partition, to }) => to.includes(id) && !partition.replicas.includes(id)),
+    );
+  const unchecked = uses.filter(({ id, growsUnchecked }) => growsUnchecked && getsMoreThanRepairs(id));
+  if (unchecked.length === 0) return;
+  throw new EvenkeelError(
+    'refused',
+    `these disks would fill up beyond today's fullest, and their free space is unknown: ${growthText(unchecked)}. Give the most that each may hold, with --capacity ${unchecked.map(({ id }) => `${id}=SIZE`).join()}, or --capacity SIZE for all brokers${NOT_WRITTEN}`,
+  );
+}
+
+/**
+ * Returns the limits that a run keeps to, for the brokers of the moves that `--capacity` covers. A broker that is above its
+ * capacity already may return to today's bytes, or the plan could not be rolled back.
+ */
+export function capacityOfRun(
+  listing: Listing,
+  batches: readonly Batch[],
+  { capacity, sizes, onDisk }: CapacityOptions,
+): Map<number, number> {
+  if (capacity === undefined || sizes === undefined) return new Map();
+  const now = bytesNow(partitionsOf(listing.topics), sizes, onDisk);
+  const changes = batches.flatMap((batch) => batch.changes);
+  const ids = new Set(changes.flatMap(({ partition, to }) => [...partition.replicas, ...to]));
+  return new Map(
+    ascending(ids).flatMap((id) => {
+      const given = capacityOf(capacity, id);
+      return given === null ? [] : [[id, Math.ceil(Math.max(given, now.get(id) ?? 0))] as const];
+    }),
+  );
 }
 
 /**
@@ -177,18 +230,19 @@ function checkSizesAreKnown({ topics, isWhole }: Listing, sizes: Sizes, limited:
     );
 }
 
-/** Returns a note on the brokers whose disks fill up notably, and whose space is unknown. */
-export function growthNotes(uses: readonly DiskUse[], fullestBytes: number): Note[] {
-  const growing = uses.filter(
-    ({ now, peak, limit }) => limit === Infinity && peak > Math.max(now * NOTABLE_GROWTH, fullestBytes),
-  );
-  const texts = growing.map(
-    ({ id, now, peak }) => `broker ${id} from ${bytesText(now)} to ${bytesText(peak)}`,
-  );
-  const detail = `these disks fill up during the plan, and their free space is unknown, so only --capacity checks that they have enough: ${texts.join(', ')}`;
+/** Returns a note on the brokers that repairs fill up notably, and whose space is unknown. */
+export function growthNotes(uses: readonly DiskUse[]): Note[] {
+  const growing = uses.filter(({ growsUnchecked }) => growsUnchecked);
+  const detail = `these disks fill up during the plan, and their free space is unknown, so only --capacity checks that they have enough: ${growthText(growing)}`;
   return growing.length === 0
     ? []
     : [{ code: 'disks_grow', detail, names: growing.map(({ id }) => String(id)) }];
+}
+
+function growthText(uses: readonly DiskUse[]): string {
+  return uses
+    .map(({ id, now, peak }) => `broker ${id} from ${bytesText(now)} to ${bytesText(peak)}`)
+    .join(', ');
 }
 
 /**

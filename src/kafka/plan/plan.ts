@@ -1,5 +1,11 @@
 import { EvenkeelError } from '../../errors.ts';
-import { brokersToPlanOn, withCordonedRemoved, type BrokerOptions, type Brokers } from '../brokers.ts';
+import {
+  brokersToPlanOn,
+  withCordonedRemoved,
+  withFullClosed,
+  type BrokerOptions,
+  type Brokers,
+} from '../brokers.ts';
 import {
   ascending,
   groupBy,
@@ -23,9 +29,11 @@ import { policyOf, type Spending } from './planner.ts';
 import { judgeLostRacks } from './racks-lost.ts';
 import { checkScopeOptions, decideRepairScope, decideScope, type Scope, type ScopeOptions } from './scope.ts';
 import {
+  capacityOfRun,
   checkCapacityOptions,
   checkedDiskUse,
   NOT_WRITTEN,
+  Overfilled,
   type CapacityOptions,
   type DiskUse,
 } from './capacity.ts';
@@ -66,6 +74,8 @@ export interface Plan extends Omit<Arrangement, 'places'>, Measured, RackOptions
   readonly batches: readonly Batch[];
   /** The disk use of the brokers that receive copies. It is empty if no sizes were given. */
   readonly disks: readonly DiskUse[];
+  /** The most bytes that the run may leave on each broker that `--capacity` covers. */
+  readonly capacity: ReadonlyMap<number, number>;
   /** Partitions that keep their replicas, but are not led by the preferred one. */
   readonly elections: readonly Partition[];
   /** Whether the racks are uneven, so that the other zone policy might give a different plan. */
@@ -91,11 +101,9 @@ export function planReassignment(listing: Listing, options: PlanOptions): Plan {
   checkCapacityOptions(options, brokers);
   if (options.loads !== undefined) checkLoads(partitionsOf(listing.topics), options.loads);
   try {
-    return planScope(listing, brokers, decideScope(listing, brokers, options), options);
+    return planAroundFull(listing, brokers, decideScope, options);
   } catch (refusal) {
-    const isRefusal =
-      refusal instanceof EvenkeelError && ['invalid_argument', 'refused'].includes(refusal.code);
-    if (!isRefusal) throw refusal;
+    if (!isRefusal(refusal)) throw refusal;
     const plan = planRepairs(listing, brokers, { ...options, ...ONLY_REPAIRS });
     if (plan === null) throw refusal;
     const detail = `this plan only repairs. The rest is refused: ${refusal.message.replace(NOT_WRITTEN, '')}`;
@@ -127,8 +135,40 @@ function planRepairs(listing: Listing, brokers: Brokers, options: PlanOptions): 
     remove: [...removed].filter((id) => !mayStay(id)),
   });
   const wider = decideRepairScope(listing, withLive, options);
-  if (wider.movable.size > scope.movable.size) return planScope(listing, withLive, wider, options);
-  return scope.movable.size === 0 ? null : planScope(listing, brokers, scope, options);
+  if (wider.movable.size > scope.movable.size)
+    return planAroundFull(listing, withLive, decideRepairScope, options);
+  return scope.movable.size === 0 ? null : planAroundFull(listing, brokers, decideRepairScope, options);
+}
+
+function isRefusal(error: unknown): error is EvenkeelError {
+  return error instanceof EvenkeelError && ['invalid_argument', 'refused'].includes(error.code);
+}
+
+/**
+ * If a plan that removes brokers would overfill others, it is made again without any copy to those. The refusal stands if that
+ * second plan is refused too, moves fewer partitions, or gives up racks: the full brokers are then needed.
+ */
+function planAroundFull(
+  listing: Listing,
+  brokers: Brokers,
+  decide: typeof decideScope,
+  options: PlanOptions,
+): Plan {
+  const scope = decide(listing, brokers, options);
+  try {
+    return planScope(listing, brokers, scope, options);
+  } catch (refusal) {
+    const full = refusal instanceof Overfilled ? refusal.brokers.filter((id) => !brokers.closed.has(id)) : [];
+    if (full.length === 0 || brokers.removed.size === 0) throw refusal;
+    try {
+      const plan = planAroundFull(listing, withFullClosed(brokers, full), decide, options);
+      const losesRacks = plan.notes.some(({ code }) => code === 'racks_given_up');
+      if (!losesRacks && plan.scope.movable.size === scope.movable.size) return plan;
+    } catch (error) {
+      if (!isRefusal(error)) throw error;
+    }
+    throw refusal;
+  }
 }
 
 function planScope(listing: Listing, brokers: Brokers, scope: Scope, options: PlanOptions): Plan {
@@ -159,6 +199,7 @@ function planScope(listing: Listing, brokers: Brokers, scope: Scope, options: Pl
     changes,
     batches,
     disks: checkedDiskUse(listing, batches, options),
+    capacity: capacityOfRun(listing, batches, options),
     minInsyncReplicas: options.minInsyncReplicas,
     elections: [
       ...scope.movable.keys(),

@@ -113,11 +113,10 @@ export function summarisePlan(plan: Plan): Summary {
   const carried = (load: KafkaLoad | null, id: number): Pick<Load, 'load'> =>
     load === null ? {} : { load: load.byBroker.get(id) ?? 0 };
   const { rackLosses: rackLossesBefore } = computeRackLosses(all, plan);
-  const figuresBefore = computeFigures(before, planned, loadBefore);
   return {
     topics: listing.topics.length,
     partitions: all.length,
-    before: figuresBefore,
+    before: computeFigures(before, planned, loadBefore),
     after: computeFigures(after, planned, loadAfter),
     brokers: before.brokers.map(({ id, rack, live, leaders, copies, bytes }) => {
       const end = after.brokers.find((row) => row.id === id) ?? { leaders: 0, copies: 0, bytes: bytes && 0 };
@@ -168,7 +167,7 @@ export function summarisePlan(plan: Plan): Summary {
     notes: [
       ...collectNotes(plan, all, after),
       ...rackLossNotes(rackLossesBefore, rackLosses),
-      ...growthNotes(plan.disks, figuresBefore.fullestBytes ?? 0),
+      ...growthNotes(plan.disks),
       ...(loadAfter?.notes ?? []),
     ],
   };

@@ -40,6 +40,8 @@ export interface Shortcuts {
 export interface Admin {
   /** Whether a call takes milliseconds, and not seconds. */
   readonly isFast: boolean;
+  /** Whether `logDirs` can show the free space. */
+  readonly showsFreeSpace: boolean;
   readonly shortcuts: Shortcuts | null;
   /** What messages call these calls. */
   readonly names: Readonly<Record<'topics' | 'execute' | 'cancel' | 'alter' | 'elect', string>>;

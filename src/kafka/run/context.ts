@@ -1,4 +1,5 @@
 import type { Clock } from '../../platform/clock.ts';
+import type { Capacities } from '../model.ts';
 import type { Move, Step, Steps } from '../steps.ts';
 import type { Admin } from './admin.ts';
 import type { Cordons } from './cordons.ts';
@@ -24,6 +25,8 @@ export interface RunOptions {
   readonly isUnthrottled?: boolean | undefined;
   /** Whether the throttle also limits the copies of partitions that lack a replica. */
   readonly throttleRepairs?: boolean | undefined;
+  /** The capacities that replace those of the plan, and the free space that Kafka reports. */
+  readonly capacity?: Capacities | undefined;
   /** The pause between two polls. Default: short at first, and longer as a batch goes on. */
   readonly pollMs?: number | undefined;
   /** How long a batch may make no progress before the run stops. */

@@ -16,6 +16,7 @@ import {
   whyNotStart,
   type PartitionProgress,
 } from './partition-progress.ts';
+import { Space } from './space.ts';
 import { Streak, type Patience } from './polls/streak.ts';
 import { Submitter } from './submitter.ts';
 import { StepReport, type StepState } from './progress/step-report.ts';
@@ -35,6 +36,7 @@ export class StepRun {
   readonly #quickPolls: QuickPolls;
   readonly #submitter: Submitter;
   readonly #surprises: Streak;
+  readonly #space: Space;
   /** What the step waits for. It is set while there is nothing to do until the cluster changes. */
   #waiting: (Waiting & StepState) | null = null;
 
@@ -45,6 +47,7 @@ export class StepRun {
     this.#quickPolls = new QuickPolls(context);
     this.#submitter = new Submitter(step, context);
     this.#surprises = new Streak(TO_BELIEVE, context);
+    this.#space = new Space(context);
   }
 
   /**
@@ -109,6 +112,9 @@ export class StepRun {
     if (isClear && unstarted.length + moving.length === 0) return true;
 
     const obstacles = isClear ? this.#obstaclesTo(unstarted, cluster) : [];
+    // A cancellation comes first, and frees space.
+    const mayCopy = isClear && obstacles.length === 0 && !of('opposite').some(isOpen);
+    obstacles.push(...(await this.#fullBrokers(mayCopy ? unstarted.filter(isOpen) : [], cluster)));
     let ready = isClear && obstacles.length === 0 ? startable(unstarted.filter(isOpen), moving, cluster) : [];
     const copies = ready.filter((move) => !isRepair(move, cluster) && !cluster.moving.has(nameOf(move)));
     const taken = this.#whyTaken(copies, cluster);
@@ -160,6 +166,7 @@ export class StepRun {
       blocked,
       faults,
       isBehindOthers: now.isBehindOthers,
+      lacksSpace: this.#space.causes.length > 0,
       open: moving.length + blocked.length,
     };
     if (now.ready.length === 0) this.#report.update(waiting);
@@ -270,6 +277,20 @@ export class StepRun {
 
   #hasMovesInFlight(cluster: Cluster): boolean {
     return this.#step.moves.some((move) => assessProgress(move, cluster, this.#context.plan) === 'moving');
+  }
+
+  /** Returns which brokers cannot take the copies of these moves. That is an obstacle like any other, once it has lasted. */
+  async #fullBrokers(pending: readonly Move[], cluster: Cluster): Promise<string[]> {
+    const { options, hasBegun, noteOnce } = this.#context;
+    await this.#space.check(pending, cluster);
+    const { causes, isLasting } = this.#space;
+    if (isLasting && options.keepGoing === true) {
+      for (const cause of causes) noteOnce(`skipping partitions, because ${cause}`);
+      for (const move of pending) if (this.#space.blocks(move, cluster)) this.#end(move, 'blocked');
+      return [];
+    }
+    if (!isLasting || hasBegun || this.#hasMovesInFlight(cluster)) return causes;
+    throw new EvenkeelError('conflict', `step ${this.#step.name} cannot start: ${causes.join('; ')}`);
   }
 
   /** Returns what keeps the moves from starting. */

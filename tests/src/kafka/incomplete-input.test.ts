@@ -123,7 +123,7 @@ describe('with the sizes of one topic of two', () => {
   it('plan, assign and levels name what is missing', () => {
     const listing = readTopics(describeText(partitions), 'topics.txt');
     const all = [
-      planOf(partitions, options).summary.notes,
+      planOf(partitions, { ...options, remove: [] }).summary.notes,
       assignTopic(listing, { ...NEW, ...on('abba'), sizes }).notes,
       reportOn(listing, { ...on('abba'), sizes }).notes,
     ];

@@ -48,6 +48,7 @@ it("no default plan lets a rack's loss stop more partitions, unless a note has b
         'brokers',
       ),
       sizes: new Map(sized.map((row) => [`${row.topic}-${row.partition}`, 1 + dice.below(100)])),
+      ...(sized.length === partitions.length && { capacity: new Map([[null, 1e9]]) }),
       remove: dice.oneIn(4)
         ? []
         : down.filter((id) => partitions.some(({ replicas }) => replicas.includes(id))),
@@ -56,8 +57,9 @@ it("no default plan lets a rack's loss stop more partitions, unless a note has b
     try {
       plan = planOf(describeText(partitions, `min.insync.replicas=${minInSync}`), options);
     } catch (error) {
-      // Only a broker that is down may cause a refusal.
-      if (!(error instanceof EvenkeelError) || down.length === 0) throw error;
+      // Only a broker that is down may cause a refusal, or a disk that no capacity can cover for lack of sizes.
+      const isExcused = down.length > 0 || String(error).includes('their free space is unknown');
+      if (!(error instanceof EvenkeelError) || !isExcused) throw error;
       seen.refused++;
       continue;
     }
@@ -138,7 +140,7 @@ it('the table of policies never offers one that exposes more partitions without 
   const { summary } = planOf(listing, on('aabbcccc'));
   const [own, other] = summary.prices.map(({ withoutWrites }) => withoutWrites);
   expect([summary.rackTrade, own]).toEqual([undefined, 0]);
-  expect(summaryText(summary, undefined)).toMatch(
+  expect(summaryText(summary, { wide: true })).toMatch(
     new RegExp(
       `--zone-policy broker, the loss of rack c would stop the writes of ${other} partitions?, instead of 0`,
     ),

@@ -11,6 +11,7 @@ import {
   readTopics,
   withClient,
   type BrokerOptions,
+  type Capacities,
   type Disk,
   type Listing,
   type Loads,
@@ -23,7 +24,7 @@ import { sourceOf } from '../../../platform/encoding/text-file.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { addConnectionOptions, connectionOf, type ConnectionFlags } from './connection.ts';
-import { parsePositive } from '../../framework/arguments.ts';
+import { parseAnySize, parsePositive } from '../../framework/arguments.ts';
 
 /** The options that describe the cluster. */
 export interface InputOptions extends ConnectionFlags {
@@ -232,4 +233,23 @@ function parseRacks(text: string, before?: Racks): Racks {
   const racks = parseBrokers(text, before);
   if ([...racks.values()].includes(null)) throw new InvalidArgumentError('It must be like 1=a,2=b.');
   return racks;
+}
+
+/** Reads `2TB`, `1=2TB,2=500GB` or `2TB,2=500GB`. */
+export function parseCapacities(text: string, before?: Capacities): Capacities {
+  const capacities = new Map(before);
+  for (const item of parseItems(text)) {
+    const [, digits, size = ''] = /^(?:(.*?)\s*=)?(.*)$/s.exec(item)!;
+    const id = digits === undefined ? null : parseId(digits);
+    if (capacities.has(id))
+      throw new InvalidArgumentError(
+        id === null
+          ? 'Only one size can be for all brokers. Write a fraction as 1.5TB.'
+          : `Broker ${id} has two capacities.`,
+      );
+    if (/^\s*\d{1,5}$/.test(size) && Number(size) > 0)
+      throw new InvalidArgumentError(`Give ${size.trim()} a unit, as in 500GB or 1.5TB.`);
+    capacities.set(id, parseAnySize(size));
+  }
+  return capacities;
 }

@@ -14,7 +14,6 @@ import {
   putsRequestOff,
   summarisePlan,
   writePlan,
-  type Capacities,
   type PlanOptions,
 } from '../../../kafka/index.ts';
 import { parseAnySize, parseCount, parsePositive, parseSize } from '../../framework/arguments.ts';
@@ -31,7 +30,7 @@ import {
   loadOption,
   logDirsOption,
   minInSyncOption,
-  parseId,
+  parseCapacities,
   parseIds,
   parseItems,
   readInputs,
@@ -115,7 +114,7 @@ export function definePlan(command: CliCommand, environment: CliEnvironment): vo
       '--batch-files',
       `write files for each batch even if the plan has more than ${MOST_STEPS_WITH_FILES} steps`,
     )
-    .addOption(outputOption())
+    .addOption(outputOption('wide'))
     .action(async ({ out, throttle, batchFiles, ...options }: Options) => {
       const { listing, printed, ...inputs } = await readInputs(command, environment, {
         mayHaveFlaws: true,
@@ -144,7 +143,7 @@ export function definePlan(command: CliCommand, environment: CliEnvironment): vo
       if (out !== undefined) writePlan(out, files);
       print(command, environment, {
         data: { ...summary, files: [...files.keys()].sort() },
-        text: () => summaryText(summary, out, connectionText(options)),
+        text: (wide) => summaryText(summary, { wide, out, connection: connectionText(options) }),
       });
       // A script must not go on to retire a broker that still serves, or count on another factor.
       if (putsRequestOff(plan, { ...options, ...inputs })) throw new CliExit(ERRORS.refused.exit);
@@ -171,23 +170,4 @@ function percentUpTo(max: number): (text: string) => number {
     if (Number(digits) <= max) return Number(digits);
     throw new InvalidArgumentError(`It must be a whole number of percent, from 0 to ${max}.`);
   };
-}
-
-/** Reads `2TB`, `1=2TB,2=500GB` or `2TB,2=500GB`. */
-function parseCapacities(text: string, before?: Capacities): Capacities {
-  const capacities = new Map(before);
-  for (const item of parseItems(text)) {
-    const [, digits, size = ''] = /^(?:(.*?)\s*=)?(.*)$/s.exec(item)!;
-    const id = digits === undefined ? null : parseId(digits);
-    if (capacities.has(id))
-      throw new InvalidArgumentError(
-        id === null
-          ? 'Only one size can be for all brokers. Write a fraction as 1.5TB.'
-          : `Broker ${id} has two capacities.`,
-      );
-    if (/^\s*\d{1,5}$/.test(size) && Number(size) > 0)
-      throw new InvalidArgumentError(`Give ${size.trim()} a unit, as in 500GB or 1.5TB.`);
-    capacities.set(id, parseAnySize(size));
-  }
-  return capacities;
 }

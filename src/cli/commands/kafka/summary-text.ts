@@ -1,8 +1,16 @@
 import { loadText } from '../../../../placement/layout/index.ts';
-import type { BrokerSummary, Copies, Figures, Price, RackFigures, Summary } from '../../../kafka/index.ts';
+import {
+  brokersText,
+  type BrokerSummary,
+  type Copies,
+  type Figures,
+  type Note,
+  type Price,
+  type RackFigures,
+  type Summary,
+} from '../../../kafka/index.ts';
 import { bytesText } from '../../../platform/text/byte-sizes.ts';
 import { counted } from '../../../platform/text/counted.ts';
-import { excerpt } from '../../framework/output/excerpt.ts';
 import { shellWord, table, type Column } from '../../framework/output/output.ts';
 import { noteLines } from './inputs.ts';
 import { rackLossLines, rackTradeLines } from './rack-text.ts';
@@ -66,15 +74,89 @@ const PRICE_COLUMNS: readonly Column<Price>[] = [
   { name: 'SIZE', cell: ({ bytes }) => sizeText(bytes) },
 ];
 
-/**
- * Returns the summary of a plan for people.
- * @param out The directory with the plan's files, if they were written.
- */
-export function summaryText(
-  summary: Summary,
-  out: string | undefined,
-  connection = '--bootstrap-server HOST:PORT',
-): string {
+/** The notes that warn of nothing. */
+const ASIDES: ReadonlySet<Note['code']> = new Set(['remote_ignored', 'broker_retired']);
+
+const RACK_LOSSES = [
+  ['withOneCopy', 'with one copy left'],
+  ['withoutAppends', 'without writes'],
+  ['withoutCopy', 'without a copy'],
+] as const;
+
+interface TextOptions {
+  /** Whether to add the tables, and the notes that warn of nothing. */
+  readonly wide: boolean;
+  /** The directory with the plan's files, if they were written. */
+  readonly out: string | undefined;
+  readonly connection: string | undefined;
+}
+
+/** Returns the summary of a plan for people: what it does, what it costs, what gets worse, and its warnings. */
+export function summaryText(summary: Summary, { wide, out, connection }: TextOptions): string {
+  const warnings = summary.notes.filter(({ code }) => !ASIDES.has(code));
+  const more = `-o wide also shows each broker${summary.rackLosses ? ', and the loss of each rack' : ''}.`;
+  const policy =
+    summary.prices.length > 0 ? ' The racks differ in size, so it compares the zone policies too.' : '';
+  return [
+    [...purposeLines(summary), ...costLines(summary)].join('\n'),
+    effectLines(summary).join('\n'),
+    noteLines(warnings).join('\n'),
+    ...(wide ? details(summary) : [more + policy]),
+    nextText(summary, out, connection ?? '--bootstrap-server HOST:PORT'),
+  ]
+    .filter((part) => part !== '')
+    .join('\n\n');
+}
+
+function purposeLines({ brokers, changes, partitions }: Summary): string[] {
+  if (changes.partitions === 0) return [];
+  const emptied = brokers.filter(
+    ({ removed, before, after }) => removed && before.copies > 0 && after.copies === 0,
+  );
+  const demoted = brokers.filter((row) => row.demoted && row.before.leaders > row.after.leaders);
+  const does = (verb: string, rows: readonly BrokerSummary[]): string =>
+    rows.length === 0 ? '' : `${verb} ${brokersText(rows.map(({ id }) => id))}, and `;
+  return [
+    `This plan ${does('empties', emptied)}${does('demotes', demoted)}changes ${changes.partitions} of ${counted(partitions, 'partition')}.`,
+  ];
+}
+
+/** Lists the figures that get better, and then those that get worse. A lower figure is always the better one. */
+function effectLines(summary: Summary): string[] {
+  const { before, after, brokers, rackLosses = [], rackLossesBefore = [] } = summary;
+  const figures = (isWanted: (was: number, is: number) => boolean): string[] =>
+    FIGURES.flatMap(([name, key]) => {
+      const [was, is] = [figureOf(before, key), figureOf(after, key)];
+      return was !== is && isWanted(before[key] ?? NaN, after[key] ?? NaN) ? `${name}: ${was} -> ${is}` : [];
+    });
+  const [peak] = brokers
+    .filter(({ peakBytes = 0 }) => peakBytes > Math.max(before.fullestBytes ?? 0, after.fullestBytes ?? 0))
+    .sort((a, b) => b.peakBytes! - a.peakBytes!);
+  const losses = rackLosses.flatMap((loss) =>
+    RACK_LOSSES.flatMap(([key, text]) => {
+      const was = rackLossesBefore.find(({ zone }) => zone === loss.zone)?.[key] ?? 0;
+      return loss[key] > was
+        ? `partitions ${text} after the loss of rack ${loss.zone}: ${was} -> ${loss[key]}`
+        : [];
+    }),
+  );
+  const worse = [
+    ...figures((was, is) => is > was),
+    ...(peak ? [`bytes on broker ${peak.id} during the run: up to ${bytesText(peak.peakBytes!)}`] : []),
+    ...losses,
+  ];
+  const titled = (title: string, lines: readonly string[]): string[] =>
+    lines.map((line, at) => (at === 0 ? title : '').padEnd('better: '.length) + line);
+  return [
+    ...titled(
+      'better:',
+      figures((was, is) => is < was),
+    ),
+    ...titled('worse:', worse),
+  ];
+}
+
+function details(summary: Summary): string[] {
   const { topics, partitions, brokers, before, after, notes } = summary;
   const withoutOptional: Column<(typeof FIGURES)[number]> = {
     name: 'WITHOUT OPTIONAL COPIES',
@@ -89,25 +171,14 @@ export function summaryText(
     ],
     FIGURES.filter(([, key]) => figureOf(after, key) !== null),
   );
-  const change = (row: BrokerSummary): number =>
-    Math.abs(row.after.leaders - row.before.leaders) + Math.abs(row.after.copies - row.before.copies);
-  const { rows, rest } = excerpt(brokers, {
-    noun: 'broker',
-    order: (a, b) => change(b) - change(a),
-    wide: false,
-    whole: 'json',
-  });
+  const asides = noteLines(notes.filter(({ code }) => ASIDES.has(code)));
   return [
     figures,
-    [filledTable(BROKER_COLUMNS, rows), ...rest].join('\n'),
+    filledTable(BROKER_COLUMNS, brokers),
     ...rackLossLines(summary, summary.rackLossesBefore),
     pricesText(summary),
-    costLines(summary).join('\n'),
-    [...rackTradeLines(withPlannedAlternative(summary)), ...noteLines(notes)].join('\n'),
-    nextText(summary, out, connection),
-  ]
-    .filter((part) => part !== '')
-    .join('\n\n');
+    [...rackTradeLines(withPlannedAlternative(summary)), ...asides].join('\n'),
+  ];
 }
 
 /**

@@ -21,6 +21,7 @@ const PREFERRED_ELECTION = 0;
 /** Makes the calls of a run over Kafka's protocol. */
 export class DirectAdmin implements Admin {
   readonly isFast: boolean = true;
+  readonly showsFreeSpace: boolean = true;
   readonly shortcuts: null = null;
   readonly names: Admin['names'] = {
     topics: 'describing the topics',

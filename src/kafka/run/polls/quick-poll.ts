@@ -22,6 +22,8 @@ export interface Waiting {
   readonly blocked: readonly Move[];
   /** Whether those moves wait for another reassignment. */
   readonly isBehindOthers: boolean;
+  /** Whether they wait for space on a disk, which only a full poll checks. */
+  readonly lacksSpace: boolean;
 }
 
 /**
@@ -80,6 +82,7 @@ export class QuickPolls {
     if (turn === 'brokers') return this.#brokers(waiting);
     if (turn === 'topics') return this.#topics(waiting);
     if (turn === 'moving') return this.#moving(waiting);
+    if (waiting.lacksSpace) return { isNews: true };
     if (waiting.moving.length > 0) return this.#sizes(waiting);
     return waiting.isBehindOthers && waiting.cluster.moving.size > 0
       ? this.#sizesOfOthers(waiting)

@@ -12,8 +12,15 @@ describe('a plan that removes one of the two brokers of a rack', () => {
   const partitions = topic('t', times(5, '1,2 4,3'));
   const options = { ...on('abba'), remove: [4], sizes: sized(partitions) };
 
-  it('names the disk that doubles', () => {
-    expect(planOf(partitions, options).notes).toMatchObject({ disks_grow: ['1'] });
+  it('asks for --capacity, and names the disk that doubles', () => {
+    expect(() => planOf(partitions, options)).toThrow(/broker 1 from 5 GiB to 10 GiB\. .*--capacity/);
+  });
+
+  it('only names that disk if the broker is dead', () => {
+    const list = { ...options.list, live: [1, 2, 3] };
+    const { notes, end } = planOf(partitions, { ...options, list });
+    expect(notes).toMatchObject({ disks_grow: ['1'] });
+    expect(end.flat()).not.toContain(4);
   });
 
   it('is refused with the figures if that disk is too small', () => {
@@ -63,4 +70,28 @@ it('a plan whose end fits is refused if a disk would overflow on the way', () =>
     /6 GiB in batch 1, 4 GiB at the end.*The end would fit/,
   );
   expect(planOf(partitions, { ...options, capacity: each(6) }).summary.brokers[0]!.peakBytes).toBe(6 * GIB);
+});
+
+describe.each([
+  ['drain', [1, 2, 3, 4]],
+  ['repair', [1, 2, 3]],
+])('a %s', (_, live) => {
+  const partitions = topic('t', times(3, '4,2 4,3').concat(' 1,2'));
+  const options = { ...on('----'), remove: [4], sizes: sized(partitions) };
+  const plan = (gib: number) =>
+    planOf(partitions, {
+      ...options,
+      list: { ...options.list, live },
+      capacity: new Map<number | null, number>([...each(gib), [1, GIB]]),
+    });
+
+  it('leaves a full broker out if the others can take its share', () => {
+    const { notes, end } = plan(7);
+    expect(notes).toMatchObject({ broker_full: ['1'] });
+    expect([1, 2, 3, 4].map((id) => end.flat().filter((each) => each === id).length)).toEqual([1, 7, 6, 0]);
+  });
+
+  it('is refused if they cannot', () => {
+    expect(() => plan(6)).toThrow('broker 1 would pass its capacity of 1 GiB');
+  });
 });

@@ -233,10 +233,10 @@ export class Request implements Call {
           ],
         };
       });
-    return {
-      ...OK,
-      results: [{ errorCode: hasFailedDisk ? API_ERROR.KAFKA_STORAGE_ERROR : 0, logDir: '/data', topics }],
-    };
+    const free = this.#kafka.freeOn(broker);
+    const space = free !== undefined && { totalBytes: 10n ** 12n, usableBytes: BigInt(free) };
+    const errorCode = hasFailedDisk ? API_ERROR.KAFKA_STORAGE_ERROR : 0;
+    return { ...OK, results: [{ errorCode, logDir: '/data', topics, ...space }] };
   }
 }
 

@@ -55,6 +55,8 @@ export class FakeKafka {
   letsCordonedKeep = false;
   /** The brokers that are cordoned in their properties, which `kafka-configs` shows only with `--all`. */
   readonly cordonedAtStart = new Set<number>();
+  /** Returns the free space that a broker reports. Kafka's tools do not print it. */
+  freeOn = (_broker: number): number | undefined => undefined;
   /** What a replica fetches in one tick. */
   bytesPerTick = PARTITION_BYTES / 4;
   /** The partitions that have lost records, by an unclean election. */

@@ -71,6 +71,14 @@ function run(args: string[] = [], { env, ...options }: CliOptions = {}) {
   });
 }
 
+it("a plan through Kafka's tools names the ACL if they list no topic", async () => {
+  writeFileSync(at('0'), '');
+  const { note } = await runCli(['kafka', 'plan', '--bootstrap-server', 'k:1'], {
+    env: { PATH: process.env['PATH']!, HOME: home, KAFKA_BIN: at('kafka home') },
+  });
+  expect(note).toContain('lacks the ACL for Describe on the topics');
+});
+
 describe('kafka run', () => {
   it("calls Kafka's tools with the properties and the throttle, and leaves no file behind", async () => {
     const { code, out } = await run([], { env: { COMMAND_CONFIG: 'my *.conf', THROTTLE: '5MB' } });
@@ -117,7 +125,7 @@ describe('kafka run', () => {
     ['cannot find kafka-topics in', () => rmSync(at('kafka home', 'bin', 'kafka-topics.sh'))],
     ['has no plan', () => rmSync(at('plan'), { recursive: true })],
     ['has no plan.json', () => rmSync(at('plan', 'plan.json'))],
-    ['which a newer release wrote', edit('plan.json', '"format":1', '"format":2')],
+    ['which a newer release wrote', edit('plan.json', '"format":1', '"format":3')],
     ['moves[0].to: a broker is listed twice', edit('plan.json', '"to":[2,1]', '"to":[2,2]')],
     ['batch-001.json differs from step 1', edit('batch-001.json', '[2,1]', '[1,2]')],
     ['is running this plan', () => writeFileSync(at('plan', 'run.lock'), `${process.ppid} ${hostname()}\n`)],

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { runCli } from '../../../../support/worlds/cli.ts';
 
 const example = (name: string) =>
@@ -23,4 +23,31 @@ it('the bytes are a lower bound if a copied partition has no size', async () => 
   expect(await planWith('--log-dirs', sizes.replaceAll('"payments-', '"other-'))).toMatch(
     /^new copies: .*\), at least [\d.]+ GiB$/m,
   );
+});
+
+describe('the summary of a drain', () => {
+  const plan = async (flags: string) => {
+    const files = { t: example('topics.txt'), b: example('brokers.txt'), d: example('log-dirs.txt') };
+    const line = `kafka plan --topics t --brokers b --log-dirs d --remove 4 --capacity 1TB${flags}`;
+    return (await runCli(line.split(' '), { files })).out;
+  };
+
+  it('begins with what it does, and has what gets worse, but no table', async () => {
+    const text = await plan('');
+    expect(text).toMatch(/^This plan empties broker 4, and changes 18 of 30 partitions\.\n/);
+    expect(text).toMatch(/^worse: +copy spread of the worst topic: 2 -> 6$/m);
+    expect(text).toContain('bytes on the fullest broker: 39.6 GiB -> 48.5 GiB');
+    expect(text).toContain('partitions with one copy left after the loss of rack eu-1b: 2 -> 4');
+    expect(text).not.toMatch(/BROKER|BEFORE|LOSS OF RACK|note:/);
+  });
+
+  it('warns of unfinished work, and does not call the broker emptied', async () => {
+    const text = await plan(' --include orders');
+    expect(text).toMatch(/^This plan changes/);
+    expect(text).toContain('note: do not retire broker 4 yet');
+  });
+
+  it('has the tables with -o wide', async () => {
+    expect(await plan(' -o wide')).toMatch(/^This plan.*BEFORE.*BROKER.*LOSS OF RACK.*--zone-policy.*note:/s);
+  });
 });
