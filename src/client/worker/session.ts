@@ -433,7 +433,7 @@ export class WorkerSession<Name extends string, State> {
 
   #inDanger(): void {
     this.#saveAlone();
-    this.#shards.saveChanges();
+    this.#shards.saveInDanger();
   }
 
   #expiring(lateMs: number): void {

@@ -174,8 +174,8 @@ export class ShardRunner<Name extends string, State> {
     this.#ownership?.giveUpKeyLoads();
   }
 
-  saveChanges(): void {
-    for (const keys of this.heldKeys) keys.saveChanges();
+  saveInDanger(): void {
+    for (const keys of this.heldKeys) keys.saveInDanger();
   }
 
   /** Gives up the values of `stateByKey` that fail to be saved, as an operator has asked. */

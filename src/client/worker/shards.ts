@@ -240,8 +240,8 @@ export class WorkerShards<Name extends string, State> {
   }
 
   /** Saves what `stateByKey` has only in memory, because the lease is in danger. */
-  saveChanges(): void {
-    for (const runner of this.#runners.values()) runner.saveChanges();
+  saveInDanger(): void {
+    for (const runner of this.#runners.values()) runner.saveInDanger();
   }
 
   /** Forgets the values that were kept in the hope of a new lease. */

@@ -49,6 +49,7 @@ export class Changes {
   #isStopped = false;
   /** Whether a failed save still keeps its slot in the queue. */
   #keepsSlot = false;
+  #isInDanger = false;
 
   constructor(key: Subject, options: Options) {
     this.#key = key;
@@ -84,9 +85,18 @@ export class Changes {
       this.#options.tools.queue?.enter(this.#onTurn);
   }
 
+  /** Like `saveSoon`, but new calls wait at once, since the lease would end before a gap comes by itself. */
+  saveInDanger(): void {
+    if (!this.#isChanged) return;
+    this.#isInDanger = true;
+    if (this.#uses.isSearching) this.#saveInGap();
+    else this.saveSoon();
+  }
+
   /** Begins no further save, because the value is gone, or its shard has left. */
   stop(): void {
     this.#isStopped = true;
+    this.#isInDanger = false;
     this.#keepsSlot = false;
     this.#timer.clear();
     if (this.#open === null) this.#options.tools.queue?.leave(this.#onTurn);
@@ -114,7 +124,7 @@ export class Changes {
       call.movedAtMs = this.#options.tools.clock.now();
     }
     // A lease that ends does not wait for the running calls. No new one begins, so this gap lasts.
-    await new Promise<void>((resolve) => this.#uses.search(resolve));
+    await new Promise<void>((resolve) => this.#uses.search(resolve, { isUrgent: true }));
     if (!this.#isChanged && !isRepeated) return;
     await this.#options.save(call, sequence);
     // A call that was given up may return after the value has been used again.
@@ -139,12 +149,13 @@ export class Changes {
   #saveInGap(): void {
     if (this.#open !== null) return;
     if (!this.#isDue || !this.#uses.isInGap) this.#options.tools.queue?.leave(this.#onTurn);
-    if (this.#isDue) this.#uses.search(() => this.#isDue && this.#save());
+    if (this.#isDue) this.#uses.search(() => this.#isDue && this.#save(), { isUrgent: this.#isInDanger });
   }
 
   #save(): void {
     const { calls, queue } = this.#options.tools;
     this.#isChanged = false;
+    this.#isInDanger = false;
     this.#timer.clear();
     if (this.#uses.isInUse || this.#options.hasRequest()) this.#noteChange();
     const call = calls.begin((stalledMs) => {

@@ -28,8 +28,10 @@ export interface HeldKeys {
   get(key: string): { readonly demand: number } | undefined;
   /** Fails the callers who wait for a load. */
   failKeyLoads(): void;
-  /** Saves the changes without waiting for their time, because the lease is in danger or the worker stops. */
+  /** Saves the changes without waiting for their time, because the worker stops. */
   saveChanges(): void;
+  /** The same because the lease is in danger, so new calls wait for the saves at once. */
+  saveInDanger(): void;
   /** Starts all saves at once, without waiting in the queue, because the lease is ending. */
   hurry(): void;
   discard(): void;

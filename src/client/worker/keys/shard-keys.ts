@@ -139,6 +139,10 @@ export class ShardKeys<Value> implements KeyHome<Value> {
     if (this.#isOpen) for (const { changes } of this.#loaded) changes?.saveSoon();
   }
 
+  saveInDanger(): void {
+    if (this.#isOpen) for (const { changes } of this.#loaded) changes?.saveInDanger();
+  }
+
   hurry(): void {
     if (this.#isHurried) return;
     this.#isHurried = true;

@@ -15,7 +15,8 @@ interface Use {
 }
 
 interface Search {
-  readonly sinceMs: number;
+  /** From when new calls wait. */
+  readonly waitFromMs: number;
   readonly onGap: () => void;
   /** The calls that wait, or `null` while new calls may begin. */
   waiting: (() => void)[] | null;
@@ -80,12 +81,17 @@ export class Uses {
     }
   }
 
-  /** Calls `onGap` in the next gap, which may be now. It must read the value before it returns. This replaces an earlier search. */
-  search(onGap: () => void): void {
+  /**
+   * Calls `onGap` in the next gap, which may be now. It must read the value before it returns. This replaces an earlier search.
+   *
+   * @param isUrgent Whether new calls wait from now on.
+   */
+  search(onGap: () => void, { isUrgent }: { readonly isUrgent: boolean }): void {
     this.#endSearch();
     if (this.isInGap) return onGap();
     searches++;
-    this.#search = { sinceMs: this.#clock.now(), onGap, waiting: null };
+    const waitFromMs = this.#clock.now() + (isUrgent ? 0 : HOLDS_MS);
+    this.#search = { waitFromMs, onGap, waiting: null };
     this.#review();
   }
 
@@ -100,7 +106,7 @@ export class Uses {
   #review(): void {
     const search = this.#search;
     if (search === null) return;
-    const waitedMs = this.#clock.now() - search.sinceMs - HOLDS_MS;
+    const waitedMs = this.#clock.now() - search.waitFromMs;
     const isInGap = this.isInGap;
     const isHeld = this.#running > this.#young.size;
     if (isInGap || waitedMs >= (isHeld ? HELD_WAIT_MS : HOLDS_MS)) {

@@ -90,6 +90,25 @@ it('the last save of a lease waits for a call under way', async () => {
   expect(seen.stored).toBeGreaterThan(10);
 });
 
+it.each([
+  { workMs: 700, isSaved: true, isWhole: true },
+  { workMs: 1_200, isSaved: true, isWhole: true },
+  { workMs: 2_000, isSaved: false, isWhole: true },
+  { workMs: 60_000, isSaved: true, isWhole: false },
+])('a busy key whose lease is in danger: %o', async ({ workMs, isSaved, isWhole }) => {
+  const { world, clock, seen, transfer } = await startBank();
+  const next = () => {
+    transfer('a', () => sleep(clock, workMs)).catch(() => {});
+    transfer('a', () => {}).catch(() => {});
+    clock.setTimeout(next, 100);
+  };
+  next();
+  await world.advance(5_000);
+  for (const { process } of world.nodes) process.stall();
+  await world.advance(10_000);
+  expect({ isSaved: seen.stored > 50, isWhole: seen.halves === 0 }).toEqual({ isSaved, isWhole });
+});
+
 it('unload without save is refused, with what to write', () => {
   expect(() => stateByKey({ load: () => 0, unload() {} })).toThrow(
     /add save\(\) \{\}.*do not add to what is stored/,
