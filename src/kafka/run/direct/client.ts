@@ -1,7 +1,6 @@
 import { CallFailure } from '../call-failure.ts';
 import type { ClientOptions, KafkaClient, Survey } from '../client.ts';
 import { doWithout } from '../listings.ts';
-import { readAccess } from './access/access.ts';
 import { DirectAdmin } from './admin.ts';
 import { Brokers } from './brokers.ts';
 import { patiently } from './calls.ts';
@@ -17,7 +16,7 @@ const PATIENCE_MS = 40_000;
  * @throws EvenkeelError `invalid_argument`, `limit_exceeded` or `not_found` if it cannot use `--command-config`
  */
 export async function directClient(options: ClientOptions): Promise<KafkaClient> {
-  return clientOver(socketsWith(await readAccess(options.commandConfig)), options);
+  return clientOver(await socketsWith(options), options);
 }
 
 export function clientOver(transport: Transport, options: ClientOptions): KafkaClient {

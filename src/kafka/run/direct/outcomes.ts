@@ -1,5 +1,6 @@
 // The ways in which a request can fail.
-import { API_ERROR } from 'kafka-ts';
+import { API, API_ERROR } from 'kafka-ts';
+import { fieldOf } from '../../../platform/thrown.ts';
 import { CallFailure, Refusal } from '../call-failure.ts';
 
 /** Kafka's own client asks again after these. A broker that is stopping, starting or no longer the controller gives them. */
@@ -42,6 +43,16 @@ export class MissingApi extends Refusal {}
 export function errorText({ errorCode, errorMessage }: Outcome): string {
   const name = Object.entries(API_ERROR).find(([, code]) => code === errorCode)?.[0] ?? `error ${errorCode}`;
   return errorMessage ? `${name}: ${errorMessage.slice(0, MAX_MESSAGE_CHARS)}` : name;
+}
+
+/** Whether the authorizer may have denied the request or a part of it. For two calls, a denial looks like an empty list. */
+export function mayBeDenial(apiKey: number, request: unknown, response: unknown): boolean {
+  const isEmpty = (name: string): boolean => fieldOf(fieldOf(response, name), 'length') === 0;
+  if (apiKey === API.METADATA.apiKey && fieldOf(request, 'topics') === null) return isEmpty('topics');
+  if (apiKey === API.DESCRIBE_LOG_DIRS.apiKey && isEmpty('results')) return true;
+  return [response, ...Object.values(response as object).flat()].some((row) =>
+    REFUSALS.includes(fieldOf(row, 'errorCode') as number),
+  );
 }
 
 /** @param right The ACL that the call needs, as in `Alter on the cluster`. */

@@ -1,7 +1,8 @@
 // Translates the properties file of Kafka's clients. A setting about security is either honoured or refused, and never ignored.
 import type { ConnectionOptions } from 'node:tls';
-import type { SASLProvider } from 'kafka-ts';
 import { createSystemClock, type Clock } from '../../../../platform/clock.ts';
+import { Files } from './files.ts';
+import type { Sasl } from './oauthbearer.ts';
 import { Properties } from './properties.ts';
 import { saslOf } from './sasl.ts';
 import { tlsOf } from './tls.ts';
@@ -14,9 +15,10 @@ const REFUSED_BY_BROKER = /alert|closed|ECONNRESET|EPIPE/;
 
 /** How to connect to a broker, and how to log in. */
 export interface Access {
+  readonly protocol: string;
   readonly clientId: string;
   readonly ssl: ConnectionOptions | null;
-  readonly sasl: SASLProvider | null;
+  readonly sasl: Sasl | null;
   /** Adds what the settings may have to do with it to the reason why a connection could not be made. */
   readonly explain: (reason: string) => string;
 }
@@ -25,9 +27,11 @@ export interface Access {
 export async function readAccess(
   path: string | undefined,
   clock: Clock = createSystemClock(),
+  files: Files = new Files(),
 ): Promise<Access> {
-  if (path === undefined) return { clientId: CLIENT_ID, ssl: null, sasl: null, explain: (reason) => reason };
-  const properties = await Properties.read(path);
+  if (path === undefined)
+    return { protocol: 'PLAINTEXT', clientId: CLIENT_ID, ssl: null, sasl: null, explain: (reason) => reason };
+  const properties = await Properties.read(path, files);
   // Any other value may be a placeholder that a provider fills in.
   if (properties.get('config.providers')) throw properties.needsTools('config.providers', 'is set');
   const protocol = properties.choice('security.protocol', PROTOCOLS, 'PLAINTEXT');
@@ -35,6 +39,7 @@ export async function readAccess(
   const tls = protocol.endsWith('SSL') ? await tlsOf(properties) : null;
   refuseUnused(properties, protocol);
   return {
+    protocol,
     clientId: properties.get('client.id') || CLIENT_ID,
     ssl: tls?.options ?? null,
     sasl,

@@ -3,12 +3,13 @@ import type { ConnectionOptions } from 'node:tls';
 import { JAAS, jaasOptions } from './jaas.ts';
 import type { Properties } from './properties.ts';
 import { tlsOf, trustOf } from './tls.ts';
-import type { TokenEndpoint } from './token-endpoint.ts';
+import { formEncoded, type TokenEndpoint } from './token-endpoint.ts';
 
 const OWN = 'sasl.oauthbearer.';
+const HANDLER = 'sasl.login.callback.handler.class';
 /** The classes that do nothing but ask for a token with client credentials. */
 const KNOWN_CLASSES = {
-  'sasl.login.callback.handler.class':
+  [HANDLER]:
     /^(?:org\.apache\.kafka\.common\.security\.oauthbearer\.(?:secured\.)?OAuthBearer|io\.strimzi\.kafka\.oauth\.client\.JaasClientOauth)LoginCallbackHandler$/,
   [`${OWN}jwt.retriever.class`]:
     /^org\.apache\.kafka\.common\.security\.oauthbearer\.(?:ClientCredentials|Default)JwtRetriever$/,
@@ -59,14 +60,23 @@ export async function oauthSettingsOf(
   const tls = await endpointTlsOf(file, jaas);
   const unused = jaas.unread.find((key) => !HARMLESS.test(key));
   if (unused !== undefined) throw jaas.needsTools(unused, 'is set');
+  // Strimzi's client encodes the credentials from its release 0.18 on, and Apache's does so only on request.
+  const isStrimzi = file.get(HANDLER)?.startsWith('io.strimzi.') === true;
+  const encodesHeader =
+    file.choice(`${OWN}header.urlencode`, ['true', 'false'], String(isStrimzi)) === 'true';
+  const isEncoded = encodesHeader && [id, secret].some(({ value }) => formEncoded(value) !== value);
   const endpoint = {
     url: urlOf(url),
     clientId: required(id, 'clientId'),
     clientSecret: required(secret, 'clientSecret'),
-    encodesHeader: file.choice(`${OWN}header.urlencode`, ['true', 'false'], 'false') === 'true',
+    encodesHeader,
     parameters: { ...(scope.value && { scope: scope.value }), ...(audience && { audience }) },
     tls,
-    refusalNote: secret.from.quotesNote(secret.key),
+    refusalNote:
+      secret.from.quotesNote(secret.key) +
+      (isEncoded
+        ? `. If the endpoint does not expect them URL-encoded, set ${OWN}header.urlencode=false`
+        : ''),
   };
   return { endpoint, extensions };
 }

@@ -1,5 +1,5 @@
-import { readBinaryFile } from '../../../../platform/encoding/text-file.ts';
 import { invalid } from '../../../words.ts';
+import type { Files } from './files.ts';
 import { parseSettings, type Dialect } from './syntax.ts';
 
 const MAX_BYTES = 1_000_000;
@@ -12,24 +12,28 @@ const SECRET = /(?:password|secret)$/i;
  */
 export class Properties {
   readonly dialect: Dialect;
+  /** Reads the files that the settings name. */
+  readonly files: Files;
   readonly #values: ReadonlyMap<string, string>;
   readonly #nameOf: (key: string) => string;
   readonly #read = new Set<string>();
 
   private constructor(
     dialect: Dialect,
+    files: Files,
     values: ReadonlyMap<string, string>,
     nameOf: (key: string) => string,
   ) {
     this.dialect = dialect;
+    this.files = files;
     this.#values = values;
     this.#nameOf = nameOf;
   }
 
   /** @throws EvenkeelError `not_found`, `invalid_argument` or `limit_exceeded` */
-  static async read(path: string): Promise<Properties> {
-    const { dialect, values } = parseSettings(await readBinaryFile(path, MAX_BYTES), path);
-    return new Properties(dialect, values, (key) => `${key} in ${path}`);
+  static async read(path: string, files: Files): Promise<Properties> {
+    const { dialect, values } = parseSettings(await files.read(path, MAX_BYTES), path);
+    return new Properties(dialect, files, values, (key) => `${key} in ${path}`);
   }
 
   /** Returns the options inside a setting. Those that begin with the prefix are known without it. */
@@ -37,6 +41,7 @@ export class Properties {
     const short = (key: string): string => (key.startsWith(prefix) ? key.slice(prefix.length) : key);
     return new Properties(
       this.dialect,
+      this.files,
       new Map(Array.from(options, ([key, value]) => [short(key), value])),
       (key) => `${options.has(key) ? '' : prefix}${key} of ${this.#nameOf(setting)}`,
     );

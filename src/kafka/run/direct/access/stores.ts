@@ -1,9 +1,7 @@
 // Reads the certificates and keys that a setting has or names.
-import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { EvenkeelError } from '../../../../errors.ts';
 import { decodeText, markedEncoding } from '../../../../platform/encoding/decode-text.ts';
-import { readBinaryFile } from '../../../../platform/encoding/text-file.ts';
 import type { Store } from './key-stores.ts';
 import type { Properties } from './properties.ts';
 
@@ -16,10 +14,8 @@ const HASHED = /^[\da-f]{8}\.\d+$/;
 export async function pemAt(properties: Properties, key: string): Promise<string> {
   const value = properties.get(key) ?? '';
   if (value === '' || !key.endsWith('.location')) return value;
-  const paths = await readdir(value).then(
-    (names) => names.filter((name) => HASHED.test(name)).map((name) => join(value, name)),
-    () => [value],
-  );
+  const names = await properties.files.list(value);
+  const paths = names?.filter((name) => HASHED.test(name)).map((name) => join(value, name)) ?? [value];
   let text = '';
   for (const path of paths) {
     const bytes = await bytesAt(properties, key, path);
@@ -73,7 +69,7 @@ export function readPem(text: string): Store {
 }
 
 function bytesAt(properties: Properties, key: string, path: string): Promise<Buffer> {
-  return readBinaryFile(path, MAX_STORE_BYTES).catch((error: EvenkeelError) => {
+  return properties.files.read(path, MAX_STORE_BYTES).catch((error: EvenkeelError) => {
     if (path.includes('-----BEGIN')) throw properties.error(key, 'must name a file, and has PEM itself');
     // A line that ends with a backslash takes in the next one, which may have a password.
     if (/=|password/i.test(path))

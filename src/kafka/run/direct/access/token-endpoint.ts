@@ -20,7 +20,7 @@ export interface TokenEndpoint {
   readonly url: URL;
   readonly clientId: string;
   readonly clientSecret: string;
-  /** RFC 6749 has the id and the secret URL-encoded in the header. Kafka's clients do that only on request. */
+  /** RFC 6749 has the id and the secret URL-encoded in the header, but not every client does that. */
   readonly encodesHeader: boolean;
   readonly parameters: Readonly<Record<string, string>>;
   readonly tls: ConnectionOptions;
@@ -48,14 +48,19 @@ export async function requestToken(endpoint: TokenEndpoint, clock: Clock): Promi
   }
 }
 
+/** Encodes as Java's `URLEncoder` does. The library also encodes `-`, `.` and `_`, which fails at an endpoint that decodes nothing. */
+export function formEncoded(text: string): string {
+  return new URLSearchParams({ '': text }).toString().slice(1);
+}
+
 async function ask(endpoint: TokenEndpoint, signal: AbortSignal): Promise<Token> {
   const { url, clientId, clientSecret } = endpoint;
   const name = `the token endpoint at ${url.host}`;
   const server = { issuer: url.origin, token_endpoint: url.href };
   const client = { client_id: clientId };
-  const plainBasic: oauth.ClientAuth = (_server, _client, _body, headers) =>
-    headers.set('authorization', `Basic ${Buffer.from(`${clientId}:${clientSecret}`).toString('base64')}`);
-  const authentication = endpoint.encodesHeader ? oauth.ClientSecretBasic(clientSecret) : plainBasic;
+  const pair = [clientId, clientSecret].map(endpoint.encodesHeader ? formEncoded : String).join(':');
+  const authentication: oauth.ClientAuth = (_server, _client, _body, headers) =>
+    headers.set('authorization', `Basic ${Buffer.from(pair).toString('base64')}`);
   const response = await oauth
     .clientCredentialsGrantRequest(server, client, authentication, endpoint.parameters, {
       [oauth.allowInsecureRequests]: url.protocol === 'http:',

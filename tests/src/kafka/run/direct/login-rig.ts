@@ -39,10 +39,7 @@ export async function connect(
     onRequest?.(request, socket);
     if (!isSameApi(request, LOGIN.request))
       return withPorts(CALLS.find((call) => isSameApi(call.request, request))!.response, () => port);
-    // The header, the client's id and a length of one or two bytes come before the message.
-    const body = Buffer.from(request, 'hex').subarray(23, -1);
-    const answer = login!(body.subarray(body[0]! < 0x80 ? 1 : 2).toString());
-    return answer === null ? REFUSAL.response : loginResponse(answer);
+    return answerToLogin(request, login!);
   }, tls);
   const options = {
     bootstrapServer: `${host}:${port}`,
@@ -58,6 +55,14 @@ export async function connect(
   // Every secret of the tests has this word, which a message may use only as a word of its own or in a setting's name.
   expect(outcome.replaceAll(/client\.secret|id, secret and/g, '')).not.toContain('secret');
   return outcome;
+}
+
+/** Returns the response to a step of a login, both in hex. */
+export function answerToLogin(request: string, login: NonNullable<Server['login']>): string {
+  // The header, the client's id and a length of one or two bytes come before the message.
+  const body = Buffer.from(request, 'hex').subarray(23, -1);
+  const answer = login(body.subarray(body[0]! < 0x80 ? 1 : 2).toString());
+  return answer === null ? REFUSAL.response : loginResponse(answer);
 }
 
 function loginResponse(message: string): string {

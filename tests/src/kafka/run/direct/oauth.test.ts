@@ -90,13 +90,13 @@ it.each<[string, (url: string) => string]>([
     'librdkafka',
     (url) => `${librdkafka(url)}sasl.oauthbearer.scope=a b\nsasl.oauthbearer.extensions=pool=p-1`,
   ],
-])('logs in with the settings of %s', async (_, fileFor) => {
+])('logs in with the settings of %s', async (name, fileFor) => {
   const { url, requests } = await endpoint();
   const logins: string[] = [];
   const outcome = await connect(fileFor(url), { login: (message) => (logins.push(message), '') });
   expect({ outcome, requests, logins }).toEqual({
     outcome: 'ok',
-    requests: ['op:a+secret scope=a+b&grant_type=client_credentials'],
+    requests: [`op:a${name === 'Strimzi' ? '%2B' : '+'}secret scope=a+b&grant_type=client_credentials`],
     logins: ['n,,\u0001auth=Bearer secret-1\u0001pool=p-1\u0001\u0001'],
   });
 });
@@ -108,6 +108,22 @@ it('encodes the credentials and names an audience on request', async () => {
   });
   expect(requests).toEqual(['op:a%2Bsecret audience=kafka&grant_type=client_credentials']);
 });
+
+it.each([
+  ['', 'my-op_1.*:a%2Bb%2F+%7Esecret%3D'],
+  ['sasl.oauthbearer.header.urlencode=false', 'my-op_1.*:a+b/ ~secret='],
+])(
+  "encodes the credentials of Strimzi's handler as Java does, unless told not to: case %#",
+  async (more, sent) => {
+    const { url, requests } = await endpoint();
+    const options = `oauth.token.endpoint.uri="${url}" oauth.client.id="my-op_1.*" oauth.client.secret="a+b/ ~secret="`;
+    await connect(
+      `${BASE}${HANDLER}=io.strimzi.kafka.oauth.client.JaasClientOauthLoginCallbackHandler\n${jaas(options)}${more}`,
+      { login: () => '' },
+    );
+    expect(requests).toEqual([`${sent} grant_type=client_credentials`]);
+  },
+);
 
 it('takes a challenge for a refusal, and acknowledges it', async () => {
   const { url } = await endpoint();
