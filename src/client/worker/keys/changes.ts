@@ -85,7 +85,7 @@ export class Changes {
       this.#options.tools.queue?.enter(this.#onTurn);
   }
 
-  /** Like `saveSoon`, but new calls wait at once, since the lease would end before a gap comes by itself. */
+  /** Like `saveSoon`, but new calls wait sooner, since the lease would end before a gap comes by itself. */
   saveInDanger(): void {
     if (!this.#isChanged) return;
     this.#isInDanger = true;

@@ -30,7 +30,7 @@ export interface HeldKeys {
   failKeyLoads(): void;
   /** Saves the changes without waiting for their time, because the worker stops. */
   saveChanges(): void;
-  /** The same because the lease is in danger, so new calls wait for the saves at once. */
+  /** The same because the lease is in danger, so new calls wait for the saves sooner. */
   saveInDanger(): void;
   /** Starts all saves at once, without waiting in the queue, because the lease is ending. */
   hurry(): void;

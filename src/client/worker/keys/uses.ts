@@ -11,12 +11,14 @@ const REVIEW_MS = 50;
 /** A call of `use`. It is *young* until it ends, or has run for `HOLDS_MS`. */
 interface Use {
   readonly beganAtMs: number;
+  /** The search during which it began. Only that search can recognise the calls that are nested in it. */
+  readonly search: Search | null;
   isYoung: boolean;
 }
 
 interface Search {
-  /** From when new calls wait. */
-  readonly waitFromMs: number;
+  /** Since when new calls wait, or else from when they may have to. */
+  waitFromMs: number;
   readonly onGap: () => void;
   /** The calls that wait, or `null` while new calls may begin. */
   waiting: (() => void)[] | null;
@@ -69,7 +71,7 @@ export class Uses {
   }
 
   async run<T>(work: () => T | Promise<T>): Promise<T> {
-    const use = { beganAtMs: this.#clock.now(), isYoung: true };
+    const use = { beganAtMs: this.#clock.now(), search: this.#search, isYoung: true };
     this.#young.add(use);
     this.#running++;
     try {
@@ -84,7 +86,7 @@ export class Uses {
   /**
    * Calls `onGap` in the next gap, which may be now. It must read the value before it returns. This replaces an earlier search.
    *
-   * @param isUrgent Whether new calls wait from now on.
+   * @param isUrgent Whether new calls wait as soon as the calls that run now have ended, or at once if the value is held.
    */
   search(onGap: () => void, { isUrgent }: { readonly isUrgent: boolean }): void {
     this.#endSearch();
@@ -106,14 +108,20 @@ export class Uses {
   #review(): void {
     const search = this.#search;
     if (search === null) return;
-    const waitedMs = this.#clock.now() - search.waitFromMs;
+    const nowMs = this.#clock.now();
     const isInGap = this.isInGap;
     const isHeld = this.#running > this.#young.size;
-    if (isInGap || waitedMs >= (isHeld ? HELD_WAIT_MS : HOLDS_MS)) {
+    const isOverdue =
+      search.waiting !== null && nowMs - search.waitFromMs >= (isHeld ? HELD_WAIT_MS : HOLDS_MS);
+    if (isInGap || isOverdue) {
       this.#endSearch();
       return search.onGap();
     }
-    if (waitedMs >= 0) search.waiting ??= [];
+    const [oldest] = this.#young;
+    if (search.waiting === null && nowMs >= search.waitFromMs && (isHeld || oldest?.search === search)) {
+      search.waiting = [];
+      search.waitFromMs = nowMs;
+    }
     if (!this.#timer.isSet) this.#timer.set(() => this.#review(), REVIEW_MS);
   }
 

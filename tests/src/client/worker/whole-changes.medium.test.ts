@@ -43,7 +43,7 @@ async function startBank() {
     const times = [...seen.savedAtMs, clock.now()];
     return Math.max(...times.slice(1).map((atMs, n) => atMs - times[n]!));
   };
-  return { world, clock, seen, use, transfer, repeat };
+  return { world, clock, seen, worker, use, transfer, repeat };
 }
 
 it.each([
@@ -92,8 +92,7 @@ it('the last save of a lease waits for a call under way', async () => {
 
 it.each([
   { workMs: 700, isSaved: true, isWhole: true },
-  { workMs: 1_200, isSaved: true, isWhole: true },
-  { workMs: 2_000, isSaved: false, isWhole: true },
+  { workMs: 1_200, isSaved: false, isWhole: true },
   { workMs: 60_000, isSaved: true, isWhole: false },
 ])('a busy key whose lease is in danger: %o', async ({ workMs, isSaved, isWhole }) => {
   const { world, clock, seen, transfer } = await startBank();
@@ -107,6 +106,38 @@ it.each([
   for (const { process } of world.nodes) process.stall();
   await world.advance(10_000);
   expect({ isSaved: seen.stored > 50, isWhole: seen.halves === 0 }).toEqual({ isSaved, isWhole });
+});
+
+it.each([
+  { inner: 'a', outageMs: 2_800 },
+  { inner: 'b', outageMs: 2_800 },
+  { inner: 'a', outageMs: 10_000 },
+])('a nested call does not wait while the lease is in danger: %o', async ({ inner, outageMs }) => {
+  const { world, clock, seen, worker } = await startBank();
+  // A second `run` would be refused once the shard begins to end.
+  const nested = (outer: string, key: string) =>
+    worker
+      .run('jobs', outer, ({ state }) =>
+        state.use(outer, async (account) => {
+          account.taken++;
+          await sleep(clock, 50);
+          const askedAtMs = clock.now();
+          await state.use(key, () => sleep(clock, 10));
+          seen.longestWaitMs = Math.max(seen.longestWaitMs, clock.now() - askedAtMs);
+          account.given++;
+        }),
+      )
+      .catch(() => {});
+  for (let atMs = 0; atMs < 8_000; atMs += 20)
+    clock.setTimeout(() => void Promise.all([nested('a', inner), nested(inner, 'a')]), atMs);
+  await world.advance(5_000);
+  for (const { process } of world.nodes) process.stall();
+  await world.advance(outageMs);
+  expect(seen.stored).toBeGreaterThan(250);
+  for (const { process } of world.nodes) process.resume(true);
+  await world.advance(5_000);
+  expect(seen.halves).toBe(0);
+  expect(seen.longestWaitMs).toBeLessThan(200);
 });
 
 it('unload without save is refused, with what to write', () => {
