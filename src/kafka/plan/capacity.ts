@@ -38,8 +38,8 @@ export function capacityOf(capacities: Capacities | undefined, id: number): numb
 export class Overfilled extends EvenkeelError {
   readonly brokers: readonly number[];
 
-  constructor(over: readonly DiskUse[]) {
-    super('refused', refusalText(over));
+  constructor(over: readonly DiskUse[], ending: string) {
+    super('refused', refusalText(over) + ending);
     this.brokers = over.map(({ id }) => id);
   }
 }
@@ -100,6 +100,7 @@ export function checkedDiskUse(
   listing: Listing,
   batches: readonly Batch[],
   options: CapacityOptions,
+  { cordoned }: Pick<Brokers, 'cordoned'>,
 ): DiskUse[] {
   const { sizes, capacity, disks, onDisk } = options;
   if (sizes === undefined) return [];
@@ -152,15 +153,22 @@ export function checkedDiskUse(
     sizes,
     uses.filter((use) => use.capacity !== null),
   );
-  checkLimits(uses, batches);
+  checkLimits(uses, batches, cordonText(cordoned) + NOT_WRITTEN);
   return uses;
 }
 
-function checkLimits(uses: readonly DiskUse[], batches: readonly Batch[]): void {
+/** A cordon may be why the other brokers grow, and a refused plan shows no notes. */
+function cordonText(cordoned: Brokers['cordoned']): string {
+  if (cordoned.size === 0) return '';
+  return `. The plan gives the cordoned ${brokersText(ascending(cordoned))} nothing, so it may help to uncordon ${cordoned.size === 1 ? 'it' : 'them'}`;
+}
+
+/** @param ending The last sentences of a refusal. */
+function checkLimits(uses: readonly DiskUse[], batches: readonly Batch[], ending: string): void {
   // A broker that is already above its limit may still get copies, as long as it does not grow beyond
   // today's use.
   const over = uses.filter((use) => use.peak > Math.max(use.limit, use.now));
-  if (over.length > 0) throw new Overfilled(over);
+  if (over.length > 0) throw new Overfilled(over, ending);
   // A dead replica is the greater risk, so a broker that gets only repairs needs no known limit.
   const getsMoreThanRepairs = (id: number): boolean =>
     batches.some(
@@ -172,7 +180,7 @@ function checkLimits(uses: readonly DiskUse[], batches: readonly Batch[]): void 
   if (unchecked.length === 0) return;
   throw new EvenkeelError(
     'refused',
-    `these disks would fill up beyond today's fullest, and their free space is unknown: ${growthText(unchecked)}. Give the most that each may hold, with --capacity ${unchecked.map(({ id }) => `${id}=SIZE`).join()}, or --capacity SIZE for all brokers${NOT_WRITTEN}`,
+    `these disks would fill up beyond today's fullest, and their free space is unknown: ${growthText(unchecked)}. Give the most that each may hold, with --capacity ${unchecked.map(({ id }) => `${id}=SIZE`).join()}, or --capacity SIZE for all brokers${ending}`,
   );
 }
 
@@ -280,5 +288,5 @@ function refusalText(over: readonly DiskUse[]): string {
     reported.length === 0
       ? ''
       : `. A plan keeps a reserve of ${RESERVE * 100} % of a disk, and counts directories with the same free space once. To set the limit yourself, give --capacity ${reported.join()}`;
-  return `${lines.join(', ')}. ${advice}${override}${NOT_WRITTEN}`;
+  return `${lines.join(', ')}. ${advice}${override}`;
 }

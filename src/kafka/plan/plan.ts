@@ -198,7 +198,7 @@ function planScope(listing: Listing, brokers: Brokers, scope: Scope, options: Pl
     loadTolerance,
     changes,
     batches,
-    disks: checkedDiskUse(listing, batches, options),
+    disks: checkedDiskUse(listing, batches, options, brokers),
     capacity: capacityOfRun(listing, batches, options),
     minInsyncReplicas: options.minInsyncReplicas,
     elections: [

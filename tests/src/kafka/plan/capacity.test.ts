@@ -95,3 +95,11 @@ describe.each([
     expect(() => plan(6)).toThrow('broker 1 would pass its capacity of 1 GiB');
   });
 });
+
+it.each([undefined, each(3)])('a refusal names the cordon that makes the others grow', (capacity) => {
+  const partitions = topic('t', '1 1 2 2 3 3');
+  const options = { ...on('---'), remove: [1], cordoned: [2], sizes: sized(partitions), capacity };
+  expect(() => planOf(partitions, options)).toThrow(
+    'the cordoned broker 2 nothing, so it may help to uncordon it',
+  );
+});
