@@ -80,9 +80,10 @@ async function dryRun(
 
 /** The state has the time of the last entry, so only the Raft leader knows whether a lease has run out since. */
 async function refuseIfLeased(context: RpcContext, deleted: ReadonlySet<string>): Promise<void> {
-  if (deleted.size === 0) return;
+  const { state } = context.node;
+  if (leasedWorkerRefusal(state, deleted, state.timeMs) === null) return;
   const nowMs = z.int().parse(await context.askLeader('cluster.time', {}));
-  const refusal = leasedWorkerRefusal(context.node.state, deleted, nowMs);
+  const refusal = leasedWorkerRefusal(state, deleted, nowMs);
   if (refusal !== null) throw new EvenkeelError(refusal.code, refusal.message);
 }
 
