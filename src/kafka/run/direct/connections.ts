@@ -5,7 +5,6 @@ import { API, KafkaTSApiError, setLogger, setTracer } from 'kafka-ts';
 import { Broker } from 'kafka-ts/dist/broker.js';
 import type { Api } from 'kafka-ts/dist/utils/api.js';
 import { withTimeout } from 'kafka-ts/dist/utils/timeout.js';
-import type { Clock } from '../../../platform/clock.ts';
 import { addressText } from '../listings.ts';
 import type { Access } from './access/access.ts';
 import { Logins, type LoginOptions } from './access/logins.ts';
@@ -41,33 +40,25 @@ export async function socketsWith(options: LoginOptions): Promise<Transport> {
   const ignore = (): void => {};
   setLogger({ debug: ignore, info: ignore, warn: ignore, error: ignore });
   setTracer({ startActiveSpan: (_module, _method, _metadata, call) => call() });
-  return new Sockets(await Logins.read(options), options.clock);
-}
-
-interface Session {
-  readonly broker: Broker;
-  /** Keeps later logins from using the token of this one. */
-  readonly forgetToken: () => void;
+  return new Sockets(await Logins.read(options));
 }
 
 interface Connection {
-  readonly session: Promise<Session>;
+  readonly broker: Promise<Broker>;
   /** How many requests are using it. After a denial, it stays open until they have their responses. */
   users: number;
 }
 
 class Sockets implements Transport {
   readonly #logins: Logins;
-  readonly #clock: Clock;
   /** The connection that the next request to each address takes. */
   readonly #current = new Map<string, Connection>();
   /** This also has the connections that are being made, and those that were replaced. */
   readonly #open = new Set<Broker>();
   #isClosed = false;
 
-  constructor(logins: Logins, clock: Clock) {
+  constructor(logins: Logins) {
     this.#logins = logins;
-    this.#clock = clock;
   }
 
   async send<Request, Response>(
@@ -79,7 +70,7 @@ class Sockets implements Transport {
     const name = addressText(to);
     const known = this.#current.get(name);
     const connection = known ?? {
-      session: this.#logins.connect(name, (access) => this.#connect(to, access)),
+      broker: this.#logins.connect(name, (access) => this.#connect(to, access)),
       users: 0,
     };
     const replace = (): void => {
@@ -87,25 +78,23 @@ class Sockets implements Transport {
     };
     this.#current.set(name, connection);
     connection.users++;
-    let session: Session | undefined;
+    let broker: Broker | undefined;
     try {
-      session = await connection.session;
-      const response = await responseOf(session.broker, api, request);
+      broker = await connection.broker;
+      const response = await responseOf(broker, api, request);
       if (isRepeat || !mayBeDenial(api.apiKey, request, response)) return response;
-      session.forgetToken();
       replace();
     } catch (error) {
-      if (session !== undefined && LACKS_API.test(String(error)))
-        throw new NoResponse('api', reasonOf(error));
+      if (broker !== undefined && LACKS_API.test(String(error))) throw new NoResponse('api', reasonOf(error));
       replace();
-      if (session === undefined) throw error;
+      if (broker === undefined) throw error;
       // The other requests on this connection would only wait for their own time limits.
-      await this.#disconnect(session.broker);
+      await this.#disconnect(broker);
       if (isRepeat || known === undefined || !CLOSED_BY_BROKER.test(String(error)))
         throw new NoResponse('request', reasonOf(error));
     } finally {
-      if (--connection.users === 0 && session !== undefined && this.#current.get(name) !== connection)
-        await this.#disconnect(session.broker);
+      if (--connection.users === 0 && broker !== undefined && this.#current.get(name) !== connection)
+        await this.#disconnect(broker);
     }
     return this.send(to, api, request, true);
   }
@@ -117,7 +106,7 @@ class Sockets implements Transport {
   }
 
   /** Each `Broker` connects only once, because it would connect again with the settings that it was made with. */
-  async #connect({ host, port }: Address, access: Access): Promise<Session> {
+  async #connect({ host, port }: Address, access: Access): Promise<Broker> {
     if (this.#isClosed) throw new NoResponse('connection', 'the command has ended');
     const broker = new Broker({ options: { host, port }, ...LIMITS, ...access });
     this.#open.add(broker);
@@ -129,8 +118,7 @@ class Sockets implements Transport {
       if (error instanceof KafkaTSApiError) throw new NoResponse('login', errorText(error));
       throw new NoResponse('connection', access.explain(reasonOf(error)));
     }
-    const loggedInMs = this.#clock.wallNow();
-    return { broker, forgetToken: () => access.sasl?.forgetToken?.(loggedInMs) };
+    return broker;
   }
 
   #disconnect(broker: Broker): Promise<void> {

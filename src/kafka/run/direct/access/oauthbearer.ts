@@ -13,11 +13,6 @@ export interface Token {
   readonly lifetimeMs: number;
 }
 
-export interface Sasl extends SASLProvider {
-  /** Makes the next login ask for a new token, unless the present one has arrived after this time of the wall clock. */
-  readonly forgetToken?: (heldAtMs: number) => void;
-}
-
 /** A login has failed. Its message has the cause and the advice, so no guess about the broker should follow it. */
 export class LoginFailure extends NoResponse {}
 
@@ -29,21 +24,18 @@ export function oauthBearer(
   requestToken: () => Promise<Token>,
   extensions: readonly string[],
   clock: Pick<Clock, 'wallNow'>,
-): Sasl {
-  let kept: { readonly value: string; readonly sinceMs: number; readonly untilMs: number } | null = null;
+): SASLProvider {
+  let kept: { readonly value: string; readonly untilMs: number } | null = null;
   let pending: Promise<string> | null = null;
   const renew = async (): Promise<string> => {
     // A token also ages while the machine sleeps, which only the wall clock shows.
     const askedMs = clock.wallNow();
     const { value, lifetimeMs } = await requestToken();
-    kept = { value, sinceMs: clock.wallNow(), untilMs: askedMs + lifetimeMs * USABLE_SHARE };
+    kept = { value, untilMs: askedMs + lifetimeMs * USABLE_SHARE };
     return value;
   };
   return {
     mechanism: 'OAUTHBEARER',
-    forgetToken(heldAtMs) {
-      if (kept !== null && kept.sinceMs <= heldAtMs) kept = null;
-    },
     async authenticate({ sendRequest }) {
       const ask = async (text: string): Promise<string> =>
         String((await sendRequest(API.SASL_AUTHENTICATE, { authBytes: Buffer.from(text) })).authBytes ?? '');

@@ -102,7 +102,7 @@ describe('a login that has expired', () => {
     });
   });
 
-  it('gets a new token if the broker denies one that should still last, and keeps it over a close', async () => {
+  it('asks for no new token while the present one lasts, since a missing ACL would cause that at every request', async () => {
     let count = 0;
     const issuer = createServer((_, response) =>
       response.end(JSON.stringify({ access_token: `token-${++count}`, expires_in: 1e6 })),
@@ -115,11 +115,12 @@ describe('a login that has expired', () => {
       ),
     );
     await list();
-    broker.grants = (token) => token !== 'token-1';
-    expect(await list()).toBe('listed');
+    broker.grants = () => false;
+    expect(await list()).toBe('empty');
+    broker.grants = () => true;
     broker.close();
     expect(await list()).toBe('listed');
-    expect(broker.logins).toEqual(['token-1', 'token-2', 'token-2']);
+    expect(broker.logins).toEqual(['token-1', 'token-1', 'token-1']);
   });
 
   it('is not the cause if a new login is denied too', async () => {
