@@ -1,6 +1,6 @@
 # syntax=docker/dockerfile:1
 # Pinned by tag. To pin a digest, build with --build-arg BASE=node:TAG@sha256:DIGEST.
-ARG BASE=node:24.21.0-bookworm-slim
+ARG BASE=node:26.15.1-bookworm-slim
 
 FROM ${BASE} AS build
 WORKDIR /build

@@ -169,7 +169,7 @@ export default defineConfig(({ mode }) => ({
     reporters: ['default', new SlowestFiles(), ...(REPORT === undefined ? [] : ['json'])],
     outputFile: { json: REPORT ?? '' },
     projects: chooseProjects(mode).map((test) => ({
-      test: { ...test, experimental: { fsModuleCache: true } },
+      test: { ...test, fsModuleCache: true },
     })),
   },
 }));

@@ -10,6 +10,10 @@ updates:
     groups:
       minor:
         update-types: [minor, patch]
+    # CONTRIBUTING.md says why, under "Dependencies".
+    ignore:
+      - dependency-name: js-yaml
+        update-types: ['version-update:semver-major']
   - package-ecosystem: github-actions
     directory: /
     schedule:

@@ -23,7 +23,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@v6
         with:
-          node-version: 20
+          node-version: 26
           cache: npm
       - uses: actions/cache@v5
         with:
@@ -33,19 +33,15 @@ jobs:
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends tmux zsh fish prometheus
       - run: bash .ci/run
 
-  newer-node:
+  newest-node:
     runs-on: ubuntu-24.04
     timeout-minutes: 15
-    strategy:
-      fail-fast: false
-      matrix:
-        # `latest` is the newest release of Node, so a new major version is tested as soon as it is out.
-        node: [22, 24, 26, latest]
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: ${{ matrix.node }}
+          # A new major version is tested as soon as it is out.
+          node-version: latest
           check-latest: true
           cache: npm
       - run: npm ci
@@ -59,7 +55,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: 20
+          node-version: 26
           cache: npm
       - run: npm ci
       - run: npm run coverage
@@ -71,7 +67,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: 20
+          node-version: 26
           cache: npm
       - run: npm ci
       - run: npm run docs
@@ -85,7 +81,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
           cache: npm
       - run: npm ci
       - run: node scripts/publish/main.ts pack release npm chart image site
@@ -116,7 +112,7 @@ jobs:
       - name: Warn if a newer Node is out
         run: |
           ours=$(docker run --rm --entrypoint node evenkeel --version)
-          latest=$(docker run --rm node:24-bookworm-slim node --version)
+          latest=$(docker run --rm node:26-bookworm-slim node --version)
           [ "$ours" = "$latest" ] || echo "::warning file=Dockerfile::The image has Node $ours, but $latest is out"
       - if: failure()
         run: docker compose logs
@@ -129,7 +125,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
           cache: npm
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends buildah debian-archive-keyring debootstrap prometheus
       - run: >-

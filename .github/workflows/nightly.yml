@@ -25,7 +25,7 @@ jobs:
       - uses: actions/setup-node@v6
         with:
           # The image runs this version, and each commit is checked on the oldest one.
-          node-version: 24
+          node-version: 26
           cache: npm
       # The nightly suite fails without these programs. The runner's image has the others, such as Chrome and jq.
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends tmux zsh fish nginx prometheus python3-websockets postgresql pgbouncer redis-server

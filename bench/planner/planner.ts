@@ -5,7 +5,7 @@
  * With `--events` it measures what single events cost, beside another built checkout.
  *   npm run bench -- planner --events [--release DIRECTORY] [--turns 1] [--shards 100000] [--match joins] [--way pass|file]
  * The way `pass` is what a Raft leader does after the event, and `file` is what `evenkeel plan -f` does.
- * On Node 24, set `NODE_OPTIONS=--max-semi-space-size=16` to compare peak memory, which otherwise depends on when V8 enlarges
+ * Set `NODE_OPTIONS=--max-semi-space-size=16` to compare peak memory, which otherwise depends on when V8 enlarges
  * its young generation.
  * With `--sweep` it looks for slow cases among random clusters with caps, weights, constraints and more.
  *   npm run bench -- planner --sweep [--sizes 300,3000,30000] [--clusters 20] [--release DIRECTORY]

@@ -11,13 +11,14 @@ import { applyUpdate, encodeSnapshot, snapshot } from 'yjs';
 import { checkJournals, Journal } from '../journal.ts';
 
 const port = Number(process.argv[2] ?? 8001);
+const ORIGIN = 'http://localhost';
 const server = createServer((_, response) => response.writeHead(426).end());
 
 /** Serves the documents of one shard. It loads and unloads them by name, and stores each update as it applies it. */
 function createDocuments(): Hocuspocus {
   return new Hocuspocus({
     async onConnect({ request, documentName }) {
-      if (request.url !== `/${documentName}`)
+      if (request.url !== `${ORIGIN}/${documentName}`)
         throw new Error('a socket serves only the document that its path names');
     },
     async onLoadDocument({ document, documentName }) {
@@ -48,9 +49,13 @@ const worker = await joinCluster({
   check: checkJournals,
 });
 
-new WebSocketServer({ server }).on('connection', (client, request) =>
-  worker.shardFor(request).state.handleConnection(client, request),
-);
+new WebSocketServer({ server }).on('connection', (client, request) => {
+  const documents = worker.shardFor(request).state;
+  const connection = documents.handleConnection(client, new Request(ORIGIN + request.url));
+  client.on('message', (data: Buffer) => connection.handleMessage(data));
+  client.on('error', console.error);
+  client.on('close', (code, reason) => connection.handleClose({ code, reason: String(reason) }));
+});
 
 worker.serve(server, { resource: 'documents', key: ({ url }) => url });
 worker.exitOnSignal();

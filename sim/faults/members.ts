@@ -3,6 +3,7 @@ import type { VirtualCluster } from '../cluster.ts';
 import { ANY_FOLLOWER, ANY_LEADER, type HostSelector, type Scenario } from '../scenario.ts';
 import type { Member } from '../targets/target.ts';
 import { SimRandom } from '../world/random.ts';
+import { unawaited } from '../../src/platform/unawaited.ts';
 import {
   drawActions,
   type Draw,
@@ -208,7 +209,9 @@ export function replaceMember(
     }
     if (leader !== null && !votes) {
       // The request is refused until the node waits to be let in, and while another change is under way.
-      cluster.process(leader)?.deliver(() => void view?.replaceMember(id, ASK_MS).catch(() => {}));
+      cluster.process(leader)?.deliver(() => {
+        if (view) unawaited(view.replaceMember(id, ASK_MS).catch(() => {}));
+      });
     }
     world.schedule(RETRY_MS, 'operator', poll);
   };

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { planFile, type ClusterFile, type Plan } from '../../placement/index.ts';
 import { parseClusterFile } from '../../src/cluster-file/index.ts';
@@ -103,7 +103,7 @@ describe('the plan of a running quorum', () => {
       const live = new LivePlans(stage);
       const seen = new Seen();
       await live.start();
-      const property = fc.asyncProperty(
+      const property = fc.property(
         randomCluster(SHAPE),
         fc.constantFrom(...RESTORE_AFTER_MS),
         fc.nat(),

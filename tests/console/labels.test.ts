@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { abbreviate, labelsOf } from '../../console/src/heat/labels.ts';
 
@@ -39,10 +39,10 @@ it('names that differ only in the middle keep that part', () => {
   ]);
 });
 
-it('different ids get different labels', () => {
+it('different ids get different labels', async () => {
   const id = fc.array(fc.constantFrom('kafka-broker', '-', '.', 'a', '1'), { minLength: 1 });
   const ids = fc.uniqueArray(id.map((words) => words.join('')));
-  fc.assert(
+  await fc.assert(
     fc.property(ids, (all) => new Set(labelsOf(all)).size === all.length),
     { seed: 1 },
   );

@@ -21,9 +21,9 @@ it('a job that calls conda runs on an image that has it', () => {
   expect(withConda.map((job) => job['runs-on'])).toEqual(['ubuntu-24.04']);
 });
 
-it('the base image has the security fixes of Node 24.17', () => {
-  const [, minor] = /^ARG BASE=node:24\.(\d+)/m.exec(readFileSync(join(ROOT, 'Dockerfile'), 'utf8')) ?? [];
-  expect(Number(minor)).toBeGreaterThanOrEqual(17);
+it('the base image has the version of Node that the package requires', () => {
+  const [, major] = /^ARG BASE=node:(\d+)\./m.exec(readFileSync(join(ROOT, 'Dockerfile'), 'utf8')) ?? [];
+  expect(JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')).engines.node).toBe(`>=${major}`);
 });
 
 it.each(['ci', 'nightly', 'release'])('all jobs of %s run on the image whose packages they name', (name) => {

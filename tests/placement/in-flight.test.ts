@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'vitest';
 import { simulate, type Assignment, type ClusterFile } from '../../placement/index.ts';
 import { SCALE, scaled } from '../support/scale.ts';
@@ -32,8 +32,8 @@ describe('moves in flight that the planner would not make', () => {
     {
       timeout: TIMEOUT_MS * Math.max(1, SCALE),
     },
-    () => {
-      fc.assert(
+    async () => {
+      await fc.assert(
         fc.property(randomCluster(shape), fc.nat(), (cluster, seed) => {
           const file = withMoves(cluster, seed);
           const [phase] = simulate(file, { events: [], maxPasses: MAX_PASSES }).phases;

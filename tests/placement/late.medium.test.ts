@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Planner, simulate, type ClusterFile, type Phase } from '../../placement/index.ts';
 import { failover } from '../../placement/failover.ts';
@@ -79,7 +79,7 @@ describe('a broker that is late to confirm', () => {
       );
   });
 
-  it(`costs no shard its place (${scaled(100)} clusters, seed ${SEED})`, () => {
+  it(`costs no shard its place (${scaled(100)} clusters, seed ${SEED})`, async () => {
     const shape = {
       brokers: 6,
       resources: 3,
@@ -94,6 +94,6 @@ describe('a broker that is late to confirm', () => {
         withLate(file, { fromPass, maxPasses: 1 }).cluster.assignments.length;
       expect(placed(0)).toBe(placed(Infinity));
     });
-    fc.assert(property, { seed: SEED, numRuns: scaled(100), unbiased: true, endOnFailure: true });
+    await fc.assert(property, { seed: SEED, numRuns: scaled(100), unbiased: true, endOnFailure: true });
   });
 });

@@ -26,13 +26,13 @@ const MODES = [[], ['cordon'], ['maintenance'], ['cordon', 'maintenance', 'dampi
 
 /** Judges every phase of random clusters. Some of their rules change with each event. A broker is lost at once: its loss is an event of its own. */
 function holds(name: string, clusters: number, judge: (start: ClusterFile, phase: Phase) => void): void {
-  it(`${name} (${scaled(clusters)} clusters, seed ${SEED})`, { timeout: 0 }, () => {
+  it(`${name} (${scaled(clusters)} clusters, seed ${SEED})`, { timeout: 0 }, async () => {
     const faults: string[] = [];
     for (let seed = SEED; seed < SEED + scaled(clusters) && faults.length < 20; seed++) {
       const roll = dice(Math.imul(seed, 0xc2b2ae35));
       let phases = 0;
       try {
-        trial(seed, (file) => {
+        await trial(seed, (file) => {
           const start = withRules({ ...file, policy: { ...file.policy, restoreAfterMs: 0 } }, roll, {
             oneIn: phases++ === 0 ? 1 : 5,
             modes: MODES[seed % MODES.length]!,

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { simulate, type ClusterFile, type Phase } from '../../placement/index.ts';
 import { plan } from '../../placement/plan/index.ts';
@@ -42,12 +42,12 @@ const UNTIMED = { timeout: 0 };
  * @param options.approving Whether some clusters wait for approval.
  */
 function holds(name: string, { clusters, share, approving = false }, judge): void {
-  it(`${name} (${scaled(clusters)} clusters, seed ${SEED})`, UNTIMED, () => {
+  it(`${name} (${scaled(clusters)} clusters, seed ${SEED})`, UNTIMED, async () => {
     const faults: string[] = [];
     const judged: boolean[] = [];
     for (let seed = SEED; seed < SEED + scaled(clusters) && faults.length < 20; seed++) {
       let number = 0;
-      trial(seed, (start) => {
+      await trial(seed, (start) => {
         const phase = approving && needsApproval(seed) ? runApproving(start) : runToRest(start);
         try {
           judged.push(judge(start, phase, seed));
@@ -66,7 +66,7 @@ function holds(name: string, { clusters, share, approving = false }, judge): voi
 it(
   `one planner that meets events while others settle or a restore waits ends balanced (${scaled(100)} clusters, seed ${SEED})`,
   UNTIMED,
-  () => {
+  async () => {
     const shape = {
       brokers: 10,
       resources: 4,
@@ -93,7 +93,7 @@ it(
       judgeCopies(last);
       expect(runToRest(rowsAlone(last.cluster)).steps).toEqual([]);
     });
-    fc.assert(property, { seed: SEED, numRuns: scaled(100), endOnFailure: true });
+    await fc.assert(property, { seed: SEED, numRuns: scaled(100), endOnFailure: true });
   },
 );
 
@@ -165,34 +165,38 @@ describe('after any events a random cluster', () => {
 });
 
 describe('a plan', () => {
-  it(`is the same whatever the order of its rows (${scaled(100)} clusters, seed ${SEED})`, UNTIMED, () => {
-    const shape = {
-      brokers: 12,
-      resources: 5,
-      shards: 10,
-      weights: true,
-      zones: true,
-      caps: true,
-      skewed: true,
-    };
-    fc.assert(
-      fc.property(randomCluster({ ...shape, troubles: true, fresh: true }), fc.nat(), (file, seed) => {
-        const roll = dice(seed);
-        const shuffled = <T>(rows: readonly T[]): T[] =>
-          rows
-            .map((row) => ({ row, key: roll(1_000_000) }))
-            .sort((a, b) => a.key - b.key)
-            .map(({ row }) => row);
-        const other = {
-          ...file,
-          brokers: shuffled(file.brokers),
-          resources: shuffled(file.resources),
-          assignments: shuffled(file.assignments),
-        };
-        const made = (rows: ClusterFile): string => JSON.stringify(plan(snapshot(rows), NO_REPORTS));
-        expect(made(other)).toBe(made(file));
-      }),
-      { seed: SEED, numRuns: scaled(100) },
-    );
-  });
+  it(
+    `is the same whatever the order of its rows (${scaled(100)} clusters, seed ${SEED})`,
+    UNTIMED,
+    async () => {
+      const shape = {
+        brokers: 12,
+        resources: 5,
+        shards: 10,
+        weights: true,
+        zones: true,
+        caps: true,
+        skewed: true,
+      };
+      await fc.assert(
+        fc.property(randomCluster({ ...shape, troubles: true, fresh: true }), fc.nat(), (file, seed) => {
+          const roll = dice(seed);
+          const shuffled = <T>(rows: readonly T[]): T[] =>
+            rows
+              .map((row) => ({ row, key: roll(1_000_000) }))
+              .sort((a, b) => a.key - b.key)
+              .map(({ row }) => row);
+          const other = {
+            ...file,
+            brokers: shuffled(file.brokers),
+            resources: shuffled(file.resources),
+            assignments: shuffled(file.assignments),
+          };
+          const made = (rows: ClusterFile): string => JSON.stringify(plan(snapshot(rows), NO_REPORTS));
+          expect(made(other)).toBe(made(file));
+        }),
+        { seed: SEED, numRuns: scaled(100) },
+      );
+    },
+  );
 });

@@ -21,12 +21,12 @@ async function ofProcess(env: Record<string, string>): Promise<string> {
   return stdout;
 }
 
-describe(`a plan is the same (${CLUSTERS} clusters, seed ${SEED})`, () => {
-  const here = digestOfPlans(CLUSTERS, SEED);
+describe(`a plan is the same (${CLUSTERS} clusters, seed ${SEED})`, async () => {
+  const here = await digestOfPlans(CLUSTERS, SEED);
 
-  it('in a second run, and different for other clusters', () => {
-    expect(digestOfPlans(CLUSTERS, SEED)).toBe(here);
-    expect(digestOfPlans(CLUSTERS, SEED + 1)).not.toBe(here);
+  it('in a second run, and different for other clusters', async () => {
+    expect(await digestOfPlans(CLUSTERS, SEED)).toBe(here);
+    expect(await digestOfPlans(CLUSTERS, SEED + 1)).not.toBe(here);
   });
 
   it.each(

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { CoreCluster } from './support/core-cluster.ts';
 import { scaled } from '../support/scale.ts';
@@ -127,14 +127,17 @@ describe('random schedules', () => {
   test.each([
     ['three', IDS],
     ['five', [...IDS, 'd', 'e']],
-  ])('%s members keep every invariant under random faults and agree once the faults end', (_name, ids) => {
-    fc.assert(
-      fc.property(fc.nat(), steps, (seed, actions) => {
-        const schedule = new Schedule(ids, seed);
-        for (const [kind, at, pick] of actions) schedule.step(kind, at, pick);
-        schedule.calm();
-      }),
-      { numRuns: scaled(150) },
-    );
-  });
+  ])(
+    '%s members keep every invariant under random faults and agree once the faults end',
+    async (_name, ids) => {
+      await fc.assert(
+        fc.property(fc.nat(), steps, (seed, actions) => {
+          const schedule = new Schedule(ids, seed);
+          for (const [kind, at, pick] of actions) schedule.step(kind, at, pick);
+          schedule.calm();
+        }),
+        { numRuns: scaled(150) },
+      );
+    },
+  );
 });

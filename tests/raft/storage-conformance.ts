@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type {
   Configuration,
@@ -299,7 +299,7 @@ export function describeStorage(name: string, factory: () => Promise<StorageUnde
 
     test('after any sequence of writes load returns the same as a plain model', async () => {
       await fc.assert(
-        fc.asyncProperty(
+        fc.property(
           fc.array(fc.tuple(fc.nat(5), fc.nat(11), fc.nat(6)), { maxLength: 14 }),
           async (steps) => {
             const fresh = await factory();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SEED } from '../placement/support/seed.ts';
 
 // Without this, fast-check draws a seed from the clock, and a commit that passed once may fail the next time.

@@ -1,6 +1,6 @@
 import { applyAll } from './apply-all.ts';
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Machine } from '../../src/apply/index.ts';
 import { ChangeRing } from '../../src/watch/index.ts';
 import { Dice } from './fuzz/dice.ts';
@@ -49,7 +49,7 @@ function walkInDrawnOrder(dice: Dice): void {
   Object.assign(Set.prototype, { values: walk, keys: walk, [Symbol.iterator]: walk });
 }
 
-const logs = fc.sample(scriptArbitrary, { numRuns: RUNS, seed: SCRIPT_SEED }).map((script) => {
+const logs = (await fc.sample(scriptArbitrary, { numRuns: RUNS, seed: SCRIPT_SEED })).map((script) => {
   const harness = new Harness();
   prepare(harness);
   runScript(harness, script);

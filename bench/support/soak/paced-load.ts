@@ -29,7 +29,7 @@ export class PacedLoad {
   /** Starts the load, which runs until the process exits. */
   constructor(plan: LoadPlan) {
     this.plan = plan;
-    setInterval(() => void this.#step(), plan.everyMs);
+    setInterval(() => unawaited(this.#step()), plan.everyMs);
   }
 
   /** Begins the period that `shortfall` judges. */

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   planFile,
@@ -194,26 +194,30 @@ describe('sizeTolerance', () => {
     });
   });
 
-  it(`keeps every rule of a troubled cluster (${scaled(40)} clusters, seed ${SEED})`, { timeout: 0 }, () => {
-    const shape = { brokers: 7, resources: 3, shards: 10, zones: true, weights: true, caps: true };
-    const clusters = randomCluster({
-      ...shape,
-      troubles: true,
-      outOfSync: true,
-      ephemeral: true,
-      fresh: true,
-    });
-    const property = fc.property(clusters, fc.nat(), (blind, seed) => {
-      const sized = skewed(blind, 'sizeBytes', { skew: 1, seed });
-      const file = {
-        ...sized,
-        policy: { ...sized.policy, sizeTolerance: seed % 2 === 0 ? 5 : null, restoreAfterMs: 0 },
-      };
-      const wanted = objectiveList(layout(rowsOf({ ...blind, policy: file.policy })).objective.after);
-      const reached = objectiveList(layout(rowsOf(file)).objective.after);
-      reached.forEach((part, i) => expect(part).toBeLessThanOrEqual(wanted[i]!));
-      judgeCalm(file, runToRest(file));
-    });
-    fc.assert(property, { seed: SEED, numRuns: scaled(40), endOnFailure: true });
-  });
+  it(
+    `keeps every rule of a troubled cluster (${scaled(40)} clusters, seed ${SEED})`,
+    { timeout: 0 },
+    async () => {
+      const shape = { brokers: 7, resources: 3, shards: 10, zones: true, weights: true, caps: true };
+      const clusters = randomCluster({
+        ...shape,
+        troubles: true,
+        outOfSync: true,
+        ephemeral: true,
+        fresh: true,
+      });
+      const property = fc.property(clusters, fc.nat(), (blind, seed) => {
+        const sized = skewed(blind, 'sizeBytes', { skew: 1, seed });
+        const file = {
+          ...sized,
+          policy: { ...sized.policy, sizeTolerance: seed % 2 === 0 ? 5 : null, restoreAfterMs: 0 },
+        };
+        const wanted = objectiveList(layout(rowsOf({ ...blind, policy: file.policy })).objective.after);
+        const reached = objectiveList(layout(rowsOf(file)).objective.after);
+        reached.forEach((part, i) => expect(part).toBeLessThanOrEqual(wanted[i]!));
+        judgeCalm(file, runToRest(file));
+      });
+      await fc.assert(property, { seed: SEED, numRuns: scaled(40), endOnFailure: true });
+    },
+  );
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ClusterFile } from '../../../placement/index.ts';
 import { admit } from '../../../placement/layout/rules/admission.ts';
@@ -154,9 +154,9 @@ describe.each([true, false])(`with scores %s (${CLUSTERS} clusters, seed ${SEED}
   ] as const)(
     'finds no better %s than the flow',
     { timeout: 120_000 * Math.max(1, SCALE) },
-    (_name, judge) => {
+    async (_name, judge) => {
       const property = fc.property(randomCluster(SHAPE), (file) => judge(sceneOf(file, scored)));
-      fc.assert(property, { seed: SEED, numRuns: CLUSTERS, unbiased: true, endOnFailure: true });
+      await fc.assert(property, { seed: SEED, numRuns: CLUSTERS, unbiased: true, endOnFailure: true });
     },
   );
 });

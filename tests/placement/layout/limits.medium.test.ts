@@ -4,6 +4,7 @@ import { scaled } from '../../support/scale.ts';
 import { changesOfPart2 } from '../support/judge.ts';
 import { assignment, broker, brokers, clusterOf, resource } from '../support/rows.ts';
 import { copiesOf, objectiveAt, rowsAlone, runToRest, sameFromHalfWay, trial } from '../support/trials.ts';
+import rings from './rings-of-full-brokers.json' with { type: 'json' };
 
 /** A replication factor, and for each shard the numbers of its brokers with the leader first; `-`: it is new. */
 type Stream = readonly [factor: number, shards: string];
@@ -66,14 +67,18 @@ describe('where leaders and copies compete, a layout', () => {
     expect(runToRest(file).steps).toMatchObject([{ step: 'drop', drops: 'b1' }]);
   });
 
-  it.each([3151, 3545, 5225].slice(0, scaled(3)))(
-    'places no new copy where it would close a ring of full brokers (seed %i)',
-    (seed) => {
-      trial(seed, (start) => {
-        const phase = runToRest(start);
-        expect(copiesOf(start, phase).inVain).toBe(0);
-        return phase.cluster;
-      });
+  it.each(Object.entries(rings).slice(0, scaled(3)))(
+    'places no new copy where it would close a ring of full brokers (seed %s)',
+    async (seed, given) => {
+      await trial(
+        Number(seed),
+        (start) => {
+          const phase = runToRest(start);
+          expect(copiesOf(start, phase).inVain).toBe(0);
+          return phase.cluster;
+        },
+        given as ClusterFile,
+      );
     },
   );
 

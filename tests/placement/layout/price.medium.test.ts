@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   planFile,
@@ -126,7 +126,7 @@ describe('a budget', () => {
   it(
     `is kept, holds back nothing that is needed, and ends where no budget would (${scaled(30)} clusters, seed ${SEED})`,
     { timeout: 0 },
-    () => {
+    async () => {
       const shape = { brokers: 7, resources: 3, shards: 10, zones: true, weights: true, skewed: true };
       const clusters = randomCluster({
         ...shape,
@@ -152,7 +152,7 @@ describe('a budget', () => {
         }
         expect(layoutOf(withPolicy(file, { copyBudget: null })).copies).toBe(0);
       });
-      fc.assert(property, { seed: SEED, numRuns: scaled(30), endOnFailure: true });
+      await fc.assert(property, { seed: SEED, numRuns: scaled(30), endOnFailure: true });
     },
   );
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { simulate } from '../../../placement/index.ts';
 import { plan } from '../../../placement/plan/index.ts';
@@ -11,7 +11,7 @@ const TIMEOUT_MS = 60_000 * Math.max(1, SCALE);
 describe('a broker that returns with its data', () => {
   const title = 'gets its share of leaderships without copying, as soon as its copies are in sync';
   const clusters = scaled(150);
-  it(`${title} (${clusters} clusters, seed ${SEED})`, { timeout: TIMEOUT_MS }, () => {
+  it(`${title} (${clusters} clusters, seed ${SEED})`, { timeout: TIMEOUT_MS }, async () => {
     const layout = fc.record({
       count: fc.integer({ min: 2, max: 7 }),
       resources: fc.array(
@@ -24,7 +24,7 @@ describe('a broker that returns with its data', () => {
       slots: fc.integer({ min: 1, max: 3 }),
       awayMs: fc.integer({ min: 1, max: 250_000 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(layout, ({ count, resources, slots, awayMs }) => {
         const ids = Array.from({ length: count }, (_, i) => `b${i}`);
         const file = clusterOf({

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { dividePortions, type Taker } from '../../../placement/service/portions.ts';
 
@@ -22,8 +22,8 @@ function oneByOne(all: readonly Taker[], shards: number): number[] {
   return offers.sort((a, b) => a - b).slice(0, shards);
 }
 
-it('divides shards as if each in turn went to the emptiest worker that has capacity', () => {
-  fc.assert(
+it('divides shards as if each in turn went to the emptiest worker that has capacity', async () => {
+  await fc.assert(
     fc.property(takers, fc.nat(60), (all, shards) => {
       const taken = dividePortions(all, shards).flatMap(({ id, left }) => {
         const { has, weight } = all.find((taker) => taker.id === id)!;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Planner } from '../../../placement/index.ts';
 import { isOptional, type ClusterFile } from '../../../placement/model/index.ts';
 import {
@@ -88,8 +88,13 @@ export function hasCaps({ brokers }: ClusterFile): boolean {
  * by hand. One cluster in twenty has up to 30 brokers.
  *
  * @param run Gets the rows at the start and after each event, and returns them at rest.
+ * @param given Takes the place of the drawn cluster, which can change with the version of fast-check.
  */
-export function trial(seed: number, run: (start: ClusterFile) => ClusterFile): void {
+export async function trial(
+  seed: number,
+  run: (start: ClusterFile) => ClusterFile,
+  given?: ClusterFile,
+): Promise<void> {
   const roll = dice(Math.imul(seed, 0x85ebca6b));
   const oneIn = (n: number): boolean => roll(1_009) % n === 0;
   const size = oneIn(20)
@@ -103,7 +108,7 @@ export function trial(seed: number, run: (start: ClusterFile) => ClusterFile): v
     ephemeral: oneIn(6),
   };
   const shape = { ...size, ...has, zones: true, fresh: true, skewed: oneIn(2) };
-  let start = fc.sample(randomCluster(shape), { seed, numRuns: 1, unbiased: true })[0]!;
+  let start = given ?? (await fc.sample(randomCluster(shape), { seed, numRuns: 1, unbiased: true }))[0]!;
   const actions = randomEvents(start, { seed: roll(2 ** 30), most: 2, caps: has.caps }).map(
     ({ action }) => action,
   );

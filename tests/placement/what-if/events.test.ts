@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   clusterFile,
@@ -99,8 +99,8 @@ describe('any sequence of events', () => {
   const title =
     'yields only steps that a cluster accepts, converges after each event, and ignores the order of rows';
   const clusters = scaled(60);
-  it(`${title} (${clusters} clusters, seed ${SEED})`, { timeout: TIMEOUT_MS }, () => {
-    fc.assert(
+  it(`${title} (${clusters} clusters, seed ${SEED})`, { timeout: TIMEOUT_MS }, async () => {
+    await fc.assert(
       fc.property(start, events, (file, happening) => {
         const options = { events: happening, maxPasses: 2_000 };
         const result = simulate(file, options);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { encodeConfiguration, type Entry, NO_MEMBERS } from '../../../raft/index.ts';
 import { RaftLog } from '../../../raft/core/log.ts';
@@ -19,11 +19,11 @@ const entry = (index: number, term: number): Entry => ({
 });
 
 describe('the log in memory', () => {
-  test('lastIndexWithTermAtMost matches a linear search from the end', () => {
+  test('lastIndexWithTermAtMost matches a linear search from the end', async () => {
     const terms = fc
       .array(fc.integer({ min: 1, max: 6 }), { maxLength: 30 })
       .map((list) => list.sort((a, b) => a - b));
-    fc.assert(
+    await fc.assert(
       fc.property(terms, fc.nat(40), fc.nat(7), (list, from, term) => {
         let expected = Math.min(from, list.length);
         while (expected > 0 && (list[expected - 1] ?? 0) > term) expected -= 1;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { NO_MEMBERS, type Snapshot } from '../../../raft/index.ts';
 import { checkedLimits } from '../../../raft/limits.ts';
@@ -10,9 +10,9 @@ function snapshotAt(index: number): Snapshot {
 }
 
 describe('progress of a peer', () => {
-  test('hazard 17: after any replies in any order, next stays above match and the window is counted right', () => {
+  test('hazard 17: after any replies in any order, next stays above match and the window is counted right', async () => {
     const step = fc.tuple(fc.nat(6), fc.nat(20), fc.nat(20));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const progress = new Progress(5);
         for (const [kind, a, b] of steps) {

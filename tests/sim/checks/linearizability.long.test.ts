@@ -162,16 +162,16 @@ function bruteForce(left: readonly RegisterOperation[], state: string | null): b
 }
 
 describe('checkLinearizable, by property', () => {
-  it('accepts every history that a register could have produced', () => {
-    fc.assert(
+  it('accepts every history that a register could have produced', async () => {
+    await fc.assert(
       fc.property(trueHistory, (history) => judge(history).ok),
       { numRuns: scaled(500) },
     );
   });
 
-  it('agrees with a search of every order on short histories with a changed read', () => {
+  it('agrees with a search of every order on short histories with a changed read', async () => {
     let refused = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(trueHistory, fc.nat(), fc.constantFrom('1', '2', '3'), (made, at, value) => {
         const history = made.slice(0, 7);
         const reads = history.filter((item) => item.input.type === 'read' && item.returned !== null);

@@ -1,6 +1,6 @@
 import { registration } from '../../support/rows.ts';
 import { applyAll } from '../../support/apply-all.ts';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Broker, PlacementSnapshot } from '../../../placement/index.ts';
 import { plan } from '../../../placement/plan/index.ts';
@@ -172,7 +172,7 @@ describe('a step that was planned from an older state', () => {
     sameEverywhere(h);
   });
 
-  it('never exceeds a cap or uses a draining broker, whatever happened in between', () => {
+  it('never exceeds a cap or uses a draining broker, whatever happened in between', async () => {
     const shape = {
       brokers: 6,
       resources: 3,
@@ -187,7 +187,7 @@ describe('a step that was planned from an older state', () => {
       n: fc.nat(5),
     });
     const seen = new Set<string>();
-    fc.assert(
+    await fc.assert(
       fc.property(randomCluster(shape), fc.array(event, { maxLength: 5 }), (file, events) => {
         const h = new Harness();
         h.timeMs = 60_000;

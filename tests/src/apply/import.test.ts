@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { drained } from '../../support/drained.ts';
 import { DEFAULT_POLICY } from '../../../placement/model/index.ts';
@@ -139,9 +139,9 @@ describe('an import', () => {
     expect(dated(ago(timeMs), { nowMs, timeMs: null })).toMatchObject(ago(nowMs + 500));
   });
 
-  it('gives no row a time below 0 or after now', () => {
+  it('gives no row a time below 0 or after now', async () => {
     const time = fc.nat(40 * DAY_MS);
-    fc.assert(
+    await fc.assert(
       fc.property(time, time, time, time, time, fc.option(time), (a, b, c, d, nowMs, timeMs) => {
         const given = { registeredAtMs: a, downSinceMs: b, startedAtMs: c, progressAtMs: d };
         const { state, ...found } = dated(given, { nowMs, timeMs });

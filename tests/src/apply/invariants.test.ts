@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { malformed, resourceKey, splitShard } from '../../../placement/model/index.ts';
 import type { RowResult } from '../../../src/command/index.ts';
@@ -87,10 +87,10 @@ function checkCaps(state: StateView, before: Before): void {
 }
 
 describe('after random commands in any order', () => {
-  it('rows are valid, counters never fall, caps and slots are kept, and refusals change nothing', () => {
+  it('rows are valid, counters never fall, caps and slots are kept, and refusals change nothing', async () => {
     const seen = new Map<string, number>();
     const count = (key: string) => seen.set(key, (seen.get(key) ?? 0) + 1);
-    fc.assert(
+    await fc.assert(
       fc.property(scriptArbitrary, (script) => {
         const h = new Harness();
         prepare(h);

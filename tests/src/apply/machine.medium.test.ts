@@ -1,6 +1,6 @@
 import { MAX_COUNTER, resourceFields } from '../../../placement/model/index.ts';
 import { applyAll } from '../../support/apply-all.ts';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Packr } from 'msgpackr';
 import { describe, expect, it, vi } from 'vitest';
 import type { Entry } from '../../../raft/index.ts';
@@ -249,8 +249,8 @@ describe('hazard 22: the same log makes the same bytes', () => {
 });
 
 describe('after random commands', () => {
-  it('a replay and a restore give the same bytes and hash', () => {
-    fc.assert(
+  it('a replay and a restore give the same bytes and hash', async () => {
+    await fc.assert(
       fc.property(scriptArbitrary, fc.nat(), (script, cut) => {
         const h = new Harness();
         prepare(h);

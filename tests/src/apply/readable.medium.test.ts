@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_POLICY, MAX_COUNTER, type ClusterFile } from '../../../placement/model/index.ts';
 import { workerLabel } from '../../../placement/model/broker/workers.ts';
@@ -85,10 +85,10 @@ function copyStates(h: Harness): Command[] {
 const AFTER_A_RESTORE = ['takeInventory', 'resumeShards'];
 
 describe('after random commands the state', () => {
-  it('can be read from its snapshot and imported from its export', () => {
+  it('can be read from its snapshot and imported from its export', async () => {
     const accepted = new Set<string>();
-    const draws = fc.infiniteStream(fc.noBias(fc.nat(100_000)));
-    fc.assert(
+    const draws = fc.iterator(fc.noBias(fc.nat(100_000)));
+    await fc.assert(
       fc.property(scriptArbitrary, draws, (script, numbers) => {
         const h = new Harness();
         const draw = (): number => numbers.next().value as number;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { planFile, simulate, type ClusterFile } from '../../../placement/index.ts';
 import { resourceKey } from '../../../placement/model/index.ts';
@@ -203,7 +203,7 @@ describe('a rename', () => {
     expect(phases.at(-1)?.moves.filter(({ shard }) => shard.startsWith('stream:c/'))).toHaveLength(19);
   });
 
-  it('moves nothing in a random cluster at rest, although names break ties in a layout', () => {
+  it('moves nothing in a random cluster at rest, although names break ties in a layout', async () => {
     const isCalm = (file: ClusterFile): void => {
       const events = file.resources.map((row, i) => ({
         rename: { resource: resourceKey(row), to: `z${9 - i}` },
@@ -214,6 +214,6 @@ describe('a rename', () => {
           .flatMap(({ steps }) => steps),
       ).toEqual([]);
     };
-    fc.assert(fc.property(randomCluster(SHAPE), isCalm), { numRuns: scaled(100), seed: 1 });
+    await fc.assert(fc.property(randomCluster(SHAPE), isCalm), { numRuns: scaled(100), seed: 1 });
   });
 });

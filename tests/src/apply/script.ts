@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { MAX_COUNTER, type Move } from '../../../placement/model/index.ts';
 import { type Command, type CommandResult, type PlacementRow } from '../../../src/command/index.ts';
 import type { AssignmentRow } from '../../../src/state/index.ts';

@@ -1,5 +1,5 @@
 import { constants } from 'node:buffer';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   COMMITTED_ROW_BYTES,
@@ -53,8 +53,8 @@ function full(): Harness {
 const SMALL_HEADER_BYTES = 4_096;
 
 describe('the size of the state', () => {
-  it('is at least that of its snapshot, and little more but for the assignments, after any commands', () => {
-    fc.assert(
+  it('is at least that of its snapshot, and little more but for the assignments, after any commands', async () => {
+    await fc.assert(
       fc.property(scriptArbitrary, (script) => {
         const h = new Harness();
         prepare(h);
@@ -73,7 +73,7 @@ describe('the size of the state', () => {
     );
   });
 
-  it('includes every value and every character of a row', () => {
+  it('includes every value and every character of a row', async () => {
     const value = fc.letrec((tie) => ({
       value: fc.oneof(
         { maxDepth: 3 },
@@ -90,7 +90,7 @@ describe('the size of the state', () => {
         ),
       ),
     })).value;
-    fc.assert(
+    await fc.assert(
       fc.property(value, (drawn) => {
         const state = new ClusterState();
         const before = encodeSnapshot(state).byteLength;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { commandProblem, type Command } from '../../../src/command/index.ts';
 import { decodeSnapshot } from '../../../src/state/index.ts';
@@ -57,9 +57,9 @@ const commands: fc.Arbitrary<Command[]> = fc.oneof(
   }),
 );
 
-it('any accepted text gives one hash through log, snapshot and restore', () => {
+it('any accepted text gives one hash through log, snapshot and restore', async () => {
   const accepted = new Set<string>();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(commands, { minLength: 30, maxLength: 30 }), text, (script, by) => {
       const running = new Harness();
       const restarting = new Harness();

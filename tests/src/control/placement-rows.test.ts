@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   COMMAND_VERSION,
@@ -48,8 +48,8 @@ const row: fc.Arbitrary<PlacementRow> = fc.record({
 });
 
 describe('RowBatcher', () => {
-  it('returns every row in order, in entries within their limits', () => {
-    fc.assert(
+  it('returns every row in order, in entries within their limits', async () => {
+    await fc.assert(
       fc.property(fc.array(row, { maxLength: 260, size: 'max' }), (rows) => {
         const batcher = new RowBatcher<PlacementRow>();
         const entries: PlacementCommand[] = [];

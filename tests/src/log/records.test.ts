@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   decodeBootCount,
@@ -56,8 +56,8 @@ function expectDamageFound(value: Uint8Array, decode: (bytes: Uint8Array) => unk
 }
 
 /** Checks that every value is the same after it was encoded and decoded. */
-function expectKept<T>(values: fc.Arbitrary<T>, decoded: (value: T) => unknown): void {
-  fc.assert(
+async function expectKept<T>(values: fc.Arbitrary<T>, decoded: (value: T) => unknown): Promise<void> {
+  await fc.assert(
     fc.property(values, (value) => {
       expect(decoded(value)).toEqual(value);
     }),
@@ -65,16 +65,16 @@ function expectKept<T>(values: fc.Arbitrary<T>, decoded: (value: T) => unknown):
 }
 
 describe('stored values', () => {
-  it('return what was stored', () => {
-    expectKept(fc.record({ entry, previousCrc: crc }), (each) => {
+  it('return what was stored', async () => {
+    await expectKept(fc.record({ entry, previousCrc: crc }), (each) => {
       const stored = encodeEntry(each.entry, each.previousCrc);
       const found = decodeEntry(stored.value);
       expect(found?.crc).toBe(stored.crc);
       return { entry: found?.entry, previousCrc: found?.previousCrc };
     });
-    expectKept(hardState, (each) => decodeHardState(encodeHardState(each)));
-    expectKept(count, (each) => decodeBootCount(encodeBootCount(each)));
-    expectKept(snapshot, (each) => decodeSnapshotRecord(encodeSnapshotRecord(each)));
+    await expectKept(hardState, (each) => decodeHardState(encodeHardState(each)));
+    await expectKept(count, (each) => decodeBootCount(encodeBootCount(each)));
+    await expectKept(snapshot, (each) => decodeSnapshotRecord(encodeSnapshotRecord(each)));
   });
 
   it('are refused with any bit flipped or the end cut off', () => {

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { fnv1a64, shardOfKey } from '../../../src/protocol/jump-hash.ts';
 import { scaled } from '../../support/scale.ts';
@@ -24,14 +24,16 @@ function documented(key: string, shards: number) {
 }
 
 describe('shardOfKey', () => {
-  it('computes what the formula does in 64 bits, for any text', () => {
+  it('computes what the formula does in 64 bits, for any text', async () => {
     const keys = fc.oneof(
       fc.string({ unit: 'binary', maxLength: 600, size: 'max' }),
       fc.string(),
       fc.constant('\ud800'),
     );
     const agrees = (key: string, shards: number) => shardOfKey(key, shards) === documented(key, shards);
-    fc.assert(fc.property(keys, fc.integer({ min: 1, max: 100_000 }), agrees), { numRuns: scaled(500) });
+    await fc.assert(fc.property(keys, fc.integer({ min: 1, max: 100_000 }), agrees), {
+      numRuns: scaled(500),
+    });
   });
 
   it('matches the reference vectors of FNV-1a', () => {

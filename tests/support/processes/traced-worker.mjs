@@ -1,9 +1,11 @@
 // A worker under the instrumentation of OpenTelemetry. It answers with the trace of its route, and prints each span.
 import { createRequire } from 'node:module';
-import { trace } from '@opentelemetry/api';
+import { context, propagation, trace } from '@opentelemetry/api';
+import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
+import { W3CTraceContextPropagator } from '@opentelemetry/core';
 import { registerInstrumentations } from '@opentelemetry/instrumentation';
 import { HttpInstrumentation } from '@opentelemetry/instrumentation-http';
-import { NodeTracerProvider } from '@opentelemetry/sdk-trace-node';
+import { TracerProvider } from '@opentelemetry/sdk-trace';
 
 const printer = {
   onStart() {},
@@ -11,7 +13,9 @@ const printer = {
   forceFlush: async () => {},
   shutdown: async () => {},
 };
-new NodeTracerProvider({ spanProcessors: [printer] }).register();
+context.setGlobalContextManager(new AsyncLocalStorageContextManager());
+propagation.setGlobalPropagator(new W3CTraceContextPropagator());
+trace.setGlobalTracerProvider(new TracerProvider({ spanProcessors: [printer] }));
 registerInstrumentations({ instrumentations: [new HttpInstrumentation()] });
 // The instrumentation patches `node:http` when it is required, which must come before the first import of it.
 const http = createRequire(import.meta.url)('node:http');

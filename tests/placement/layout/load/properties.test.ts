@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { simulate, type Assignment, type ClusterFile } from '../../../../placement/index.ts';
 import { plan } from '../../../../placement/plan/index.ts';
@@ -40,8 +40,8 @@ const clusters = (runs: number) => fc.sample(randomCluster(SHAPE), { seed: SEED,
 const settled = (file: ClusterFile) => simulate(file, { events: [], maxPasses: 5_000 }).phases[0]!;
 
 describe(`in random clusters (seed ${SEED})`, () => {
-  it('the policy without loads, loads without the policy, and equal sizes change no plan', () => {
-    clusters(30).forEach((file, i) => {
+  it('the policy without loads, loads without the policy, and equal sizes change no plan', async () => {
+    (await clusters(30)).forEach((file, i) => {
       const planOf = (rows: ClusterFile) => JSON.stringify(plan(snapshot(rows), NO_REPORTS));
       expect(planOf(withTolerance(file))).toBe(planOf(file));
       expect(planOf(withLoads(file, i))).toBe(planOf(file));
@@ -51,8 +51,8 @@ describe(`in random clusters (seed ${SEED})`, () => {
     });
   });
 
-  it('the load stage costs no part of the objective and no copy, in any order of the rows', () => {
-    clusters(80).forEach((file, i) => {
+  it('the load stage costs no part of the objective and no copy, in any order of the rows', async () => {
+    (await clusters(80)).forEach((file, i) => {
       const rows = snapshot(withTolerance(withLoads(file, i)));
       const made = layout(rows);
       const counted = layout(snapshot(file));
@@ -68,8 +68,8 @@ describe(`in random clusters (seed ${SEED})`, () => {
     });
   });
 
-  it('the walk arrives, and a second plan is empty', () => {
-    clusters(60).forEach((file, i) => {
+  it('the walk arrives, and a second plan is empty', async () => {
+    (await clusters(60)).forEach((file, i) => {
       const { cluster } = settled(file);
       if (layout(snapshot({ ...cluster, nowMs: 1e9 })).aims.length > 0) return;
       const end = settled(withTolerance(withLoads(cluster, i)));

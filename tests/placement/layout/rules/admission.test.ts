@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Capacity } from '../../../../placement/layout/rules/admission.ts';
 import { plan } from '../../../../placement/plan/index.ts';
@@ -16,9 +16,9 @@ function fit(caps: readonly (number | null)[], shards: readonly number[]): boole
   });
 }
 
-it('a new shard is admitted exactly if its copies fit on distinct brokers beside all shards admitted before', () => {
+it('a new shard is admitted exactly if its copies fit on distinct brokers beside all shards admitted before', async () => {
   const capacities = fc.array(fc.option(fc.nat({ max: 6 }), { freq: 8 }), { minLength: 1, maxLength: 5 });
-  fc.assert(
+  await fc.assert(
     fc.property(capacities, fc.array(fc.nat({ max: 5 }), { maxLength: 15 }), (caps, wanted) => {
       const admission = new Capacity(caps.map((cap) => cap ?? Infinity));
       const admitted: number[] = [];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { LabelIndex, mayHold } from '../../../../placement/model/index.ts';
 
@@ -12,8 +12,8 @@ const constraints = fc.record(
   { requiredKeys: [] },
 );
 
-it('finds the brokers that a pass over all of them finds, in the same order', () => {
-  fc.assert(
+it('finds the brokers that a pass over all of them finds, in the same order', async () => {
+  await fc.assert(
     fc.property(fc.array(broker), fc.option(constraints), (rows, rules) => {
       const brokers = rows.map((row, b) => ({ id: `b${b}`, ...row }));
       const resource = { constraints: rules };

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { StoreMark } from '../../../../src/broker/store/mark.ts';
 import type { Disk, FixedFile } from '../../../../src/platform/disk/disk.ts';
@@ -44,7 +44,7 @@ const runs = fc.array(
 
 test('the mark can be read after any number of power cuts, each in the middle of a write', async () => {
   await fc.assert(
-    fc.asyncProperty(runs, async (plan) => {
+    fc.property(runs, async (plan) => {
       const file = new TornFile();
       let writes = 0;
       let whole = 0;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { painted } from '../../../../src/cli/framework/output/colour.ts';
 import { EventLog } from '../../../../src/cli/dev/event-log.ts';
@@ -78,9 +78,9 @@ describe('the picture of dev', () => {
     expect(cool).toContain('b1  ██████████░░░░░░  1.6k → 1k\nb2  ██████████░░░░░░  400 → 1k');
   });
 
-  it('fits every terminal and begins with the status', () => {
+  it('fits every terminal and begins with the status', async () => {
     const upTo = (max: number) => fc.integer({ min: 1, max });
-    fc.assert(
+    await fc.assert(
       fc.property(upTo(200), upTo(60), upTo(32), upTo(80), (width, rows, brokerCount, resources) => {
         const columns = width + 30;
         const brokers = Array.from({ length: brokerCount }, (_, n) => ({

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { parseOrigin } from '../../../../src/client/http/worker-address.ts';
 import { encodeBody } from '../../../../src/client/http/parsed-body.ts';
@@ -11,9 +11,9 @@ function frameOf(length: number): Buffer {
   return Buffer.concat([Buffer.from([0x82, ...header]), Buffer.alloc(length, 0x7f)]);
 }
 
-it('a tunnel knows where frames end, however the bytes are cut', () => {
+it('a tunnel knows where frames end, however the bytes are cut', async () => {
   const lengths = fc.array(fc.constantFrom(0, 1, 125, 126, 300, 65_535, 65_536), { maxLength: 6 });
-  const cuts = fc.infiniteStream(fc.constantFrom(1, 2, 3, 127, 130, 65_540));
+  const cuts = fc.iterator(fc.constantFrom(1, 2, 3, 127, 130, 65_540), { minLength: Infinity });
   const property = fc.property(lengths, cuts, (drawn, steps) => {
     const frames = drawn.map(frameOf);
     const ends = frames.map((_, n) => Buffer.concat(frames.slice(0, n + 1)).length);
@@ -25,7 +25,7 @@ it('a tunnel knows where frames end, however the bytes are cut', () => {
       expect(reader.isBetweenFrames).toBe(ends.includes(at));
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 100 });
+  await fc.assert(property, { seed: 1, numRuns: 100 });
 });
 
 it.each([

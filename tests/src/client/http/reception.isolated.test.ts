@@ -21,7 +21,7 @@ async function usedBytes(): Promise<number> {
   // The second collection waits until the buffers of the first have been freed.
   for (let round = 0; round < 2; round++) {
     await nextTurn();
-    // With any argument, even `undefined`, Node 24 and later collect only the young objects.
+    // With any argument, even `undefined`, Node collects only the young objects.
     collectGarbage();
   }
   const { heapUsed, arrayBuffers } = process.memoryUsage();

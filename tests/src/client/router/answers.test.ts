@@ -17,8 +17,7 @@ const server = createServer((_, response) =>
 beforeAll(() => once(server.listen(0, '127.0.0.1'), 'listening'));
 afterAll(() => server.close().closeAllConnections());
 
-/** The global dispatcher may be that of Node's own undici, which refuses `throwOnError` from version 7 on. */
-const dispatcher = new undici.Agent();
+const dispatcher = new undici.Agent().compose(undici.interceptors.responseError());
 afterAll(() => dispatcher.destroy());
 
 function send<T>(request: (url: string) => Promise<T>): Promise<T> {
@@ -50,7 +49,7 @@ it.each<[string, (url: string) => Promise<object>]>([
   ['fetch', (url) => fetch(url)],
   ["undici's fetch", (url) => undici.fetch(url)],
   ["undici's request", (url) => undici.request(url)],
-  ["undici's request that throws", (url) => undici.request(url, { dispatcher, throwOnError: true })],
+  ["undici's request that throws", (url) => undici.request(url, { dispatcher })],
   ['node:http', plain],
   ['a client that throws its response', throwing],
 ])('send tries again, and reads the newer owner, after status 421 from %s', async (_, request) => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Lease } from '../../../../src/client/session/lease.ts';
 import { checkTimings, type BrokerTimings } from '../../../../src/control/index.ts';
@@ -88,7 +88,7 @@ describe('a lease', () => {
     expect(lease.leftMs()).toBe(4_000);
   });
 
-  it('has ended before another broker may lead, for all accepted timings, clock drifts and sleeps', () => {
+  it('has ended before another broker may lead, for all accepted timings, clock drifts and sleeps', async () => {
     const rate = fc.double({ min: 1 / (1 + MAX_CLOCK_DRIFT), max: 1 + MAX_CLOCK_DRIFT, noNaN: true });
     const given = fc.record({
       leaseMs: fc.integer({ min: 2, max: 60_000 }),
@@ -98,7 +98,7 @@ describe('a lease', () => {
       wallRate: rate,
     });
     const worst = { sleptPart: 0.077, monotonicRate: 1, wallRate: 1 };
-    fc.assert(
+    await fc.assert(
       fc.property(given, ({ leaseMs, marginMs, sleptPart, monotonicRate, wallRate }) => {
         const expiryMs = leastExpiryMs({ heartbeatMs: 1, leaseMs, marginMs });
         const freeMs = silenceUntilFreeMs({ heartbeatMs: 1, leaseMs, marginMs, expiryMs });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { planFile } from '../../../../placement/index.ts';
 import { isOptional, isServing } from '../../../../placement/model/index.ts';
@@ -50,7 +50,7 @@ it(
   `events in the middle of passes and walks leave nothing undone (${CLUSTERS} clusters, seed ${SEED})`,
   { timeout: 120_000 * Math.max(1, SCALE) },
   async () => {
-    const property = fc.asyncProperty(randomCluster(SHAPE), fc.nat(), async (file, seed) => {
+    const property = fc.property(randomCluster(SHAPE), fc.nat(), async (file, seed) => {
       fc.pre(file.assignments.length > 0);
       const [live, roll] = [new Live(file), dice(seed)];
       for (let passes = 3 + roll(20); passes > 0; passes--) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_POLICY, type Policy } from '../../../../placement/model/index.ts';
 import { operatorMove } from '../../../../placement/walk/index.ts';
@@ -193,7 +193,7 @@ describe('a new Raft leader', () => {
         steps.map(({ step, shard, next }) => [step, shard, next]),
       ];
       let steps = 0;
-      const property = fc.asyncProperty(randomCluster(shape), async (file) => {
+      const property = fc.property(randomCluster(shape), async (file) => {
         const [stays, changes] = [new Live(file), new Live(file)];
         await stays.walk();
         await changes.walk(() => changes.changeLeader());

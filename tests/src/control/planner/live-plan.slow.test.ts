@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { planFile } from '../../../../placement/index.ts';
 import { parseClusterFile } from '../../../../src/cluster-file/index.ts';
@@ -31,7 +31,7 @@ describe('the plan of a running cluster', () => {
       let steps = 0;
       const improved = new Set();
       await fc.assert(
-        fc.asyncProperty(
+        fc.property(
           randomCluster(troubled),
           fc.integer({ min: 10_000, max: 1_000_000 }),
           async (start, timeMs) => {

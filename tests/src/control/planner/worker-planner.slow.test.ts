@@ -1,5 +1,5 @@
 import { Worker } from 'node:worker_threads';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { Command } from '../../../../src/command/index.ts';
 import { InlinePlanner, type WorkerPlanner } from '../../../../src/control/index.ts';
@@ -167,9 +167,9 @@ describe('a planner whose thread dies', () => {
 });
 
 describe('StateFeeder', () => {
-  it('a reader that has taken every part has the current state, whatever changed meanwhile', () => {
+  it('a reader that has taken every part has the current state, whatever changed meanwhile', async () => {
     const write = fc.record({ do: fc.constantFrom('rewrite', 'policy', 'drain', 'take'), n: fc.nat(9) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(write, { maxLength: 60 }), (actions) => {
         const f = new Fixture();
         const ids = brokersOf(3);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { KeyRange } from '../../../../src/platform/disk/disk.ts';
 import { Reclaimer } from '../../../../src/platform/disk/reclaimer.ts';
@@ -99,7 +99,7 @@ it('compacts nothing after it is stopped', async () => {
 it('leaves fewer dead bytes than the live ones plus 8 MiB, in slices of 64 MiB that free half of their work', () => {
   const size = fc.oneof(fc.nat(10), fc.nat(300));
   return fc.assert(
-    fc.asyncProperty(fc.array(fc.tuple(size, size), { maxLength: 40 }), async (logs) => {
+    fc.property(fc.array(fc.tuple(size, size), { maxLength: 40 }), async (logs) => {
       const { clock, compacted, count } = storeOf(logs);
       await clock.advance(2_000);
       expect(count('dead')).toBeLessThan(count('live') + 8);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { jsonInSlices, madeLater } from '../../../../src/platform/encoding/json-in-slices.ts';
 import { EvenkeelError } from '../../../../src/errors.ts';
@@ -24,7 +24,7 @@ test('jsonInSlices writes the same text as JSON.stringify, for parts of any size
     ),
   })).value;
   await fc.assert(
-    fc.asyncProperty(plain, async (value) => {
+    fc.property(plain, async (value) => {
       const wrapped = { value };
       expect((await written(wrapped)).text).toBe(JSON.stringify(wrapped));
     }),

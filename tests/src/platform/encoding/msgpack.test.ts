@@ -1,5 +1,5 @@
 import { deepStrictEqual } from 'node:assert';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Packr } from 'msgpackr';
 import { describe, expect, test } from 'vitest';
 import { brokerCodec, JSON_SUBPROTOCOL, MSGPACK_SUBPROTOCOL } from '../../../../src/protocol/messages.ts';
@@ -16,7 +16,7 @@ const packr = new Packr({ useRecords: false, int64AsType: 'number' });
 const text = (value: string): number[] => [0xa0 + value.length, ...Buffer.from(value)];
 
 describe('plain MessagePack', () => {
-  test('plain data is read as it was written, also by msgpackr', () => {
+  test('plain data is read as it was written, also by msgpackr', async () => {
     const anyText = fc.string({ unit: 'binary', maxLength: 100 });
     const leaf = fc.oneof(
       fc.string({ maxLength: 300 }),
@@ -35,7 +35,7 @@ describe('plain MessagePack', () => {
       list: fc.array(tie('any'), { maxLength: 20, size: 'max' }),
       map: fc.dictionary(key, tie('any'), { maxKeys: 20, noNullPrototype: true }),
     })).any;
-    fc.assert(
+    await fc.assert(
       fc.property(value, (given) => {
         deepStrictEqual(decodeStored(encodeStored(given)), given);
         deepStrictEqual(decodeFrame(encodeFrame(given)), given);

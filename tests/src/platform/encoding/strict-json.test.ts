@@ -1,11 +1,11 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EvenkeelError } from '../../../../src/errors.ts';
 import { parseJsonFile } from '../../../../src/platform/encoding/json-file.ts';
 import { parseStrictJson } from '../../../../src/platform/encoding/strict-json.ts';
 
-test('parseStrictJson reads what JSON.stringify writes', () => {
-  fc.assert(
+test('parseStrictJson reads what JSON.stringify writes', async () => {
+  await fc.assert(
     fc.property(fc.json({ noUnicodeString: false }), (json) => {
       fc.pre(!json.includes('__proto__'));
       expect(parseStrictJson(json, 'it')).toEqual(JSON.parse(json));
@@ -38,9 +38,9 @@ test.each([
   expect(() => parseStrictJson(text, 'the file')).toThrow(message);
 });
 
-test('a damaged text is either JSON or gets an error with a code', () => {
+test('a damaged text is either JSON or gets an error with a code', async () => {
   const signs = fc.constantFrom(...'{}[]",:\\/-+.0 1eEu\t\n\v\u2028\uFEFF'.split(''), '');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.json({ maxDepth: 2 }), fc.nat(), signs, (json, place, sign) => {
       const at = place % json.length;
       try {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { inOrder } from '../../../../placement/model/index.ts';
 import { hashRow, createRowHasher, StateHash, type Plain } from '../../../../src/state/hash/hash.ts';
@@ -82,7 +82,7 @@ describe('the state hash', () => {
     expect(b.size).toBeGreaterThan(N - 5);
   });
 
-  it('changes with any field of any row', () => {
+  it('changes with any field of any row', async () => {
     const plain = fc.letrec<{ value: Plain }>((tie) => ({
       value: fc.oneof(
         { depthSize: 'small' },
@@ -94,7 +94,7 @@ describe('the state hash', () => {
         fc.dictionary(fc.string(), tie('value'), { maxKeys: 3 }),
       ),
     })).value;
-    fc.assert(
+    await fc.assert(
       fc.property(plain, plain, (x, y) => {
         const same = JSON.stringify(x) === JSON.stringify(y);
         expect(digest([x]) === digest([y])).toBe(same);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createColumnReader, createColumnWriter } from '../../../../src/state/snapshot/columns.ts';
 import { createBlockHasher, createRowHasher } from '../../../../src/state/hash/hash.ts';
@@ -18,8 +18,8 @@ const row = fc.record(
 );
 
 describe('a block of rows by column', () => {
-  it('gives the same rows back', () => {
-    fc.assert(
+  it('gives the same rows back', async () => {
+    await fc.assert(
       fc.property(fc.array(row, { minLength: 1 }), (rows) => {
         const again = read(write(rows), 'block').rows;
         expect(again).toEqual(rows);
@@ -28,9 +28,9 @@ describe('a block of rows by column', () => {
     );
   });
 
-  it('has the hash and the size of its rows together', () => {
+  it('has the hash and the size of its rows together', async () => {
     const [hashOne, hashAll] = [createRowHasher('t', table), createBlockHasher('t', table)];
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(row, { minLength: 1 }), (rows) => {
         const sum = rows
           .map(hashOne)

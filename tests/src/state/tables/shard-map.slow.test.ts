@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { compareShards, resourceFields } from '../../../../placement/model/index.ts';
 import { MAX_RESOURCES, MAX_SHARDS } from '../../../../src/command/index.ts';
@@ -21,7 +21,7 @@ const shardArbitrary = fc
   )
   .map(([resource, number]) => `${resource}/${number}`);
 const writes = fc.array(fc.tuple(shardArbitrary, fc.option(fc.integer({ min: 0, max: 99 }))));
-const everyShard = fc.sample(shardArbitrary, 500);
+const everyShard = await fc.sample(shardArbitrary, 500);
 
 function sorted(rows: Iterable<Row>): Row[] {
   return [...rows].sort((x, y) => compareShards(x.shard, y.shard));
@@ -65,8 +65,8 @@ describe('ShardMap', () => {
     expect(pushes).toBeLessThan(SHARD_NUMBERS / 32);
   });
 
-  it('has the same content as a Map after any writes', () => {
-    fc.assert(
+  it('has the same content as a Map after any writes', async () => {
+    await fc.assert(
       fc.property(writes, (all) => {
         const map = new ShardMap<Row>();
         const twin = new Map<string, Row>();
@@ -142,8 +142,8 @@ describe('ShardMap', () => {
 });
 
 describe('ShardTable', () => {
-  it('returns a frozen view that does not change with later writes', () => {
-    fc.assert(
+  it('returns a frozen view that does not change with later writes', async () => {
+    await fc.assert(
       fc.property(writes, writes, (earlier, later) => {
         const table = new ShardTable<Row>(new StateHash(), (row) => hashRow('row', { ...row }));
         const apply = ([shard, value]: [string, number | null]): void => {
@@ -190,8 +190,8 @@ describe('ShardTable', () => {
 });
 
 describe('ShardSet', () => {
-  it('has what a native set has after any additions and deletions', () => {
-    fc.assert(
+  it('has what a native set has after any additions and deletions', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat(4 * SWEEP), { maxLength: 600, size: 'max' }), (numbers) => {
         const [set, model] = [new ShardSet(), new Set<string>()];
         for (const shard of numbers.map((n) => `stream:s/${n}`)) {

@@ -1,12 +1,12 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { hashRow, StateHash } from '../../../../src/state/hash/hash.ts';
 import { Table } from '../../../../src/state/tables/table.ts';
 
 const write = fc.tuple(fc.integer({ min: 0, max: 9 }), fc.option(fc.integer({ min: 0, max: 99 })));
 
-test('a frozen view of a table does not change with later writes', () => {
-  fc.assert(
+test('a frozen view of a table does not change with later writes', async () => {
+  await fc.assert(
     fc.property(fc.array(write), fc.array(write), (earlier, later) => {
       const table = new Table<number, { readonly value: number }>(new StateHash(), (row) =>
         hashRow('row', row),

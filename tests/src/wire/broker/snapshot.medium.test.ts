@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Routes } from '../../../../src/client/router/routes.ts';
 import { brokerCodec, MSGPACK_SUBPROTOCOL } from '../../../../src/protocol/index.ts';
@@ -41,7 +41,7 @@ const anyRow = fc.option(
   }),
 );
 
-it('a router has the same routes from runs as from rows', () => {
+it('a router has the same routes from runs as from rows', async () => {
   const rows = fc.array(anyRow, { minLength: 1, maxLength: 400, size: 'max' });
   const property = fc.property(rows, fc.boolean(), (drawn, isExclusive) => {
     const state = new HandState('b1', 'b2');
@@ -59,7 +59,7 @@ it('a router has the same routes from runs as from rows', () => {
     };
     expect(answers(true)).toEqual(answers(false));
   });
-  fc.assert(property, { seed: 1, numRuns: 30 });
+  await fc.assert(property, { seed: 1, numRuns: 30 });
 });
 
 it('runs take a twentieth of the bytes of rows, in parts of limited size', () => {

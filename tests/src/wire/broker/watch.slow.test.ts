@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { BrokerClient } from '../../../../src/client/index.ts';
 import { BrokerView } from '../../../../src/client/session/broker-view.ts';
@@ -340,7 +340,7 @@ describe('watching', () => {
       { weight: 2, arbitrary: fc.record({ do: fc.constant('run' as const), n: fc.nat(300) }) },
     );
     await fc.assert(
-      fc.asyncProperty(fc.array(action, { minLength: 5, maxLength: 60 }), fc.nat(), async (actions, seed) => {
+      fc.property(fc.array(action, { minLength: 5, maxLength: 60 }), fc.nat(), async (actions, seed) => {
         await checkWatch(actions, seed);
       }),
       { numRuns: scaled(60) },

@@ -133,8 +133,8 @@ const otherFrame: fc.Arbitrary<Exclude<PeerFrame, { kind: 'messages' }>> = fc.on
   fc.record({ kind: fc.constant('failure'), id: fc.maxSafeNat(), code: text, message: text, data: text }),
 );
 
-test('the codec returns all messages as they were, in order, over any number of frames', () => {
-  fc.assert(
+test('the codec returns all messages as they were, in order, over any number of frames', async () => {
+  await fc.assert(
     fc.property(fc.array(message, { maxLength: 20 }), (messages) => {
       const frames = encodeMessages(HEADER, messages).map((frame) => decodePeerFrame(frame));
       const all = frames.flatMap((frame) => (frame.kind === 'messages' ? frame.messages : []));
@@ -153,16 +153,16 @@ test('a connection notices when a header differs from the last one', () => {
   }
 });
 
-test('the codec returns every other frame as it was', () => {
-  fc.assert(
+test('the codec returns every other frame as it was', async () => {
+  await fc.assert(
     fc.property(otherFrame, (frame) => {
       expect(decodePeerFrame(encodePeerFrame(frame))).toEqual(frame);
     }),
   );
 });
 
-test('any MessagePack reader can read the frames', () => {
-  fc.assert(
+test('any MessagePack reader can read the frames', async () => {
+  await fc.assert(
     fc.property(message, (each) => {
       const [frame = new Uint8Array()] = encodeMessages(HEADER, [each]);
       const [code, cluster, from, to] = unpack(frame) as unknown[];
@@ -271,8 +271,8 @@ describe('hazard 38: the codec throws protocol_error for a malformed frame with'
     expect(() => decodePeerFrame(frame)).toThrow(/an incomplete entry/);
   });
 
-  test('its end cut off anywhere', () => {
-    fc.assert(
+  test('its end cut off anywhere', async () => {
+    await fc.assert(
       fc.property(message, fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true }), (each, part) => {
         const [frame = new Uint8Array()] = encodeMessages(HEADER, [each]);
         const cut = frame.subarray(0, Math.floor(part * frame.byteLength));

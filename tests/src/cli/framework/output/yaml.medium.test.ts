@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { toYaml, yamlInPieces } from '../../../../../src/cli/framework/output/yaml.ts';
@@ -30,9 +30,9 @@ describe('toYaml', () => {
     );
   });
 
-  it('another parser reads the same value back', () => {
+  it('another parser reads the same value back', async () => {
     const value = fc.jsonValue({ maxDepth: 4 }).map((any) => JSON.parse(JSON.stringify(any)) as unknown);
-    fc.assert(
+    await fc.assert(
       fc.property(value, (any) => {
         expect(parse(toYaml(any))).toEqual(any);
         expect(parse(toYaml(any), { version: '1.1' })).toEqual(any);
