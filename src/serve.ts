@@ -77,8 +77,7 @@ async function serve(config: ServeConfig, environment: CliEnvironment): Promise<
   environment.onOutputLost((code) =>
     logger.warn({ code }, 'standard output cannot be written; the node continues without it'),
   );
-  let stoppedItself: (error: Error) => void = () => {};
-  const fatal = new Promise<Error>((resolve) => (stoppedItself = resolve));
+  const { promise: fatal, resolve: stoppedItself } = Promise.withResolvers<Error>();
   const forget = onUncaughtError((error) => {
     logger.fatal({ error: error.message, stack: error.stack }, 'the node stops because of an internal error');
     stoppedItself(error);
@@ -94,7 +93,7 @@ async function serve(config: ServeConfig, environment: CliEnvironment): Promise<
     planner: (state, feed, turns) => new SplitPlanner(state, feed, { clock: turns, log: logger }),
     processMetrics: createProcessMetrics(config.nodeId),
     demo: demoOfParent(),
-    onFatal: (error) => stoppedItself(error),
+    onFatal: stoppedItself,
   });
   const hasAuditFile = (config.access?.auditLog?.path ?? '-') !== '-';
   if (config.tls !== undefined || hasAuditFile) {

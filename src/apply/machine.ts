@@ -185,12 +185,8 @@ export class Machine implements StateMachine {
   }
 }
 
-/**
- * Adds history rows to a change set. The fields are listed, because in Node 20 `{ ...set, history }` gives
- * every set its own hidden class.
- */
 function withHistory(set: ChangeSet, history: readonly HistoryRow[]): ChangeSet {
-  return history.length === 0 ? set : { revision: set.revision, changes: set.changes, history };
+  return history.length === 0 ? set : { ...set, history };
 }
 
 /**

@@ -4,7 +4,6 @@ import { closedText, brokersToPlanOn, type BrokerOptions, type Brokers } from '.
 import { checkRacksAreNotLost, inputNotes } from './input-check.ts';
 import { measureBalance, type Levels } from './levels.ts';
 import {
-  groupBy,
   MAX_PARTITIONS,
   partitionsOf,
   type Listing,
@@ -189,7 +188,7 @@ function checkFactor(factor: number, { targets, closed, down }: Brokers): void {
  * value is likely it.
  */
 function commonMinimum({ topics }: Listing): number | undefined {
-  const groups = groupBy(topics, ({ minInSync }) => minInSync);
+  const groups = Map.groupBy(topics, ({ minInSync }) => minInSync);
   return groups.has(null)
     ? undefined
     : ([...groups].sort(([, a], [, b]) => b.length - a.length)[0]?.[0] ?? undefined);
@@ -214,7 +213,7 @@ function brokersAfter({ topics, brokers }: Levels, topic: string): AssignedBroke
 function unevenNotes(levels: Levels, topic: string, { targets, racks }: Brokers, policy: RackPolicy): Note[] {
   const rows = brokersAfter(levels, topic).filter(({ id }) => targets.includes(id));
   const isAcross = policy === 'broker' && levels.rackViolations?.length !== 0;
-  const peers = [...groupBy(rows, ({ id }) => (isAcross ? null : racks.get(id))).values()];
+  const peers = [...Map.groupBy(rows, ({ id }) => (isAcross ? null : racks.get(id))).values()];
   const differ = (among: readonly AssignedBroker[], key: Exclude<keyof AssignedBroker, 'rack'>): boolean =>
     Math.max(...among.map((row) => row[key])) - Math.min(...among.map((row) => row[key])) > 1;
   const isUneven =

@@ -1,5 +1,5 @@
 import type { BrokerList } from './input/brokers.ts';
-import { ascending, groupBy, without, type Listing, type Note, type Racks } from './model.ts';
+import { ascending, without, type Listing, type Note, type Racks } from './model.ts';
 import { brokersAre, brokersText, invalid, noteOn, unregisterText } from './words.ts';
 
 export const CORDONED = 'is cordoned';
@@ -274,7 +274,7 @@ function resolveRacks(
   if (conflicts.length > 0) throw invalid(conflicts.join('; '));
   const lacking = targets.filter((id) => !racks.has(id));
   if (lacking.length === 0 || racks.size === 0) return racks;
-  const flags = [...groupBy(lacking, (id) => (add?.has(id) === true ? '--add' : '--racks'))].map(
+  const flags = [...Map.groupBy(lacking, (id) => (add?.has(id) === true ? '--add' : '--racks'))].map(
     ([flag, ids]) => `${flag} ${ids.map((id) => `${id}=RACK`).join()}`,
   );
   throw invalid(

@@ -4,7 +4,6 @@ import { CORDONED, type Brokers } from './brokers.ts';
 import {
   add,
   ascending,
-  groupBy,
   nameOf,
   partitionsOf,
   type Listing,
@@ -97,7 +96,7 @@ export function checkRacksAreNotLost(placements: readonly Placement[], brokers: 
   const missed = findMissedBrokers(placements, brokers);
   if (missed.length === 0) return;
   const causes = missed.map((id) => `broker ${id} ${closed.get(id) ?? `is down (${whyNotLive})`}`);
-  const cures = groupBy(missed, (id) => (closed.get(id) === CORDONED ? 'uncordon' : 'start'));
+  const cures = Map.groupBy(missed, (id) => (closed.get(id) === CORDONED ? 'uncordon' : 'start'));
   const cure = [...cures].map(([verb, ids]) => `${verb} ${brokersText(ids)}`).join(', ');
   const unracked = missed.filter((id) => !racks.has(id)).map((id) => `${id}=RACK`);
   const ask =

@@ -1,7 +1,7 @@
 import { compareStrings } from '../../placement/model/index.ts';
 import type { Brokers } from './brokers.ts';
 import { Failover } from './failover.ts';
-import { add, ascending, groupBy, nameOf, type Partition, type Replicas, type Sizes } from './model.ts';
+import { add, ascending, nameOf, type Partition, type Replicas, type Sizes } from './model.ts';
 
 /**
  * How balanced one topic is. Leaders are the preferred leaders, and a spread is the highest count on a broker
@@ -59,9 +59,9 @@ export function measureBalance(
   { sizes, among = brokers.targets }: { sizes?: Sizes | undefined; among?: readonly number[] } = {},
 ): Levels {
   const violations = findRackViolations(partitions, brokers);
-  const violationsByTopic = groupBy(violations ?? [], ({ topic }) => topic);
+  const violationsByTopic = Map.groupBy(violations ?? [], ({ topic }) => topic);
   const total = countByBroker([]);
-  const topics = [...groupBy(partitions, ({ topic }) => topic)].map(([topic, own]): TopicLevels => {
+  const topics = [...Map.groupBy(partitions, ({ topic }) => topic)].map(([topic, own]): TopicLevels => {
     const { leaders, copies } = countByBroker(own);
     leaders.forEach((count, id) => add(total.leaders, id, count));
     copies.forEach((count, id) => add(total.copies, id, count));

@@ -9,7 +9,7 @@ import {
 } from '../../placement/model/index.ts';
 import type { Brokers } from './brokers.ts';
 import type { Levels } from './levels.ts';
-import { groupBy, type Listing, type Note, type Partition, type RackPolicy } from './model.ts';
+import { type Listing, type Note, type Partition, type RackPolicy } from './model.ts';
 import { toBroker, resourceOf, zonePolicyOf } from './plan/planner.ts';
 
 export interface RackOptions {
@@ -66,7 +66,7 @@ export function computeRackTrade(
 ): Pick<RackFigures, 'rackTrade'> {
   const { brokers } = cluster;
   const minimumOf = minimumsIn(cluster);
-  const kinds = groupBy(partitions, ({ topic, replicas }) => `${replicas.length} ${minimumOf(topic)}`);
+  const kinds = Map.groupBy(partitions, ({ topic, replicas }) => `${replicas.length} ${minimumOf(topic)}`);
   const resources = [...kinds].map(([name, own]) => ({
     ...resourceOf(name, own.length, own[0]!.replicas.length),
     minInSync: minimumOf(own[0]!.topic),

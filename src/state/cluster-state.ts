@@ -410,12 +410,8 @@ export class ClusterState implements StateView {
     for (const row of rows) this.#tally(row, null);
   }
 
-  /**
-   * Copies a row with the current revision. It avoids `{ ...row, revision }`, which in Node 20 gives every
-   * row its own hidden class.
-   */
   #withRevision<Row extends object>(row: Row): Row & { revision: number } {
-    return Object.assign({}, row, { revision: this.appliedIndex });
+    return { ...row, revision: this.appliedIndex };
   }
 
   #release(): void {

@@ -114,8 +114,8 @@ export function changeTargets(targets: Targets, changes: Partial<Targets>): Targ
 }
 
 /**
- * Copies the fields into a literal, so that all targets have the same hidden class in V8. A spread makes a new
- * class, and every loop that reads the targets would be compiled again for it (docs/internals/solver.md).
+ * Copies the fields into a literal, so that all targets have the same hidden class in V8. A spread keeps the
+ * order of its source's fields, and every loop that reads the targets would be compiled again for each order.
  */
 function inOneShape(given: Targets): Targets {
   const { leaders, copies, zones, keepsZones, tradesZones, regainsZones, cap, hardCap, capYieldsToZones } =

@@ -60,16 +60,16 @@ export class Proxy {
 
   /** Delivers nothing to the program until the returned function is called. */
   hold(): () => void {
-    let release = (): void => {};
-    this.#deliveryGate = new Promise((resolve) => (release = resolve));
-    return release;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.#deliveryGate = promise;
+    return resolve;
   }
 
   /** Passes no request on to the node until the returned function is called. */
   holdRequests(): () => void {
-    let release = (): void => {};
-    this.#requestGate = new Promise((resolve) => (release = resolve));
-    return release;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.#requestGate = promise;
+    return resolve;
   }
 
   /** Closes every connection, as a node does when it stops. */

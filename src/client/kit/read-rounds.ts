@@ -104,9 +104,8 @@ export class ReadRounds {
 }
 
 function newRound(): Round {
-  let settle!: Pick<Round, 'resolve' | 'reject'>;
-  const done = new Promise<void>((resolve, reject) => (settle = { resolve, reject }));
-  return { ...settle, done, awaited: new Set() };
+  const { promise: done, resolve, reject } = Promise.withResolvers<void>();
+  return { resolve, reject, done, awaited: new Set() };
 }
 
 function unavailable(message: string): EvenkeelError {

@@ -6,7 +6,7 @@ import {
   type Resource,
 } from '../../../placement/model/index.ts';
 import { idProblem } from '../../command/names.ts';
-import { ascending, groupBy } from '../model.ts';
+import { ascending } from '../model.ts';
 import { DEFAULT_LOAD_TOLERANCE, measuresOf } from '../plan/load.ts';
 import type { Plan } from '../plan/plan.ts';
 import { toBroker, cordonOf, policyOf, resourceOf, zonePolicyOf } from '../plan/planner.ts';
@@ -30,7 +30,7 @@ export function toClusterFile(plan: Plan): object {
   const ids = new Set(brokers.live);
   const zoneCount = new Set(brokers.targets.map((id) => brokers.racks.get(id))).size;
   for (const topic of scope.topics) {
-    const byFactor = groupBy(topic.partitions, (each) => scope.movable.get(each) ?? each.replicas.length);
+    const byFactor = Map.groupBy(topic.partitions, (each) => scope.movable.get(each) ?? each.replicas.length);
     for (const [factor, partitions] of byFactor) {
       const name = `${streamNames.get(topic.name)}${byFactor.size > 1 ? `/rf${factor}` : ''}`;
       const resource = resourceOf(

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { newerFormat } from '../../errors.ts';
 import { Paste } from '../input/paste.ts';
-import { groupBy, nameOf, TOPIC_NAME } from '../model.ts';
+import { nameOf, TOPIC_NAME } from '../model.ts';
 import { STEP_KINDS, type Steps } from '../steps.ts';
 import { invalid } from '../words.ts';
 import { listsJson } from './json.ts';
@@ -49,9 +49,9 @@ export function readPlanJson(text: string, source: string): Steps {
   const { format } = paste.checked(z.object({ format: id }), document.value, 'plan JSON');
   if (format > FORMAT) throw newerFormat(source, format, FORMAT);
   const { steps, moves, topics, capacity, ...rest } = paste.checked(DOCUMENT, document.value, 'plan JSON');
-  const twice = [...groupBy(moves, nameOf)].find(([, own]) => own.length > 1);
+  const twice = [...Map.groupBy(moves, nameOf)].find(([, own]) => own.length > 1);
   if (twice !== undefined) throw invalid(`${source} moves ${twice[0]} twice`);
-  const byStep = groupBy(moves, ({ step }) => step);
+  const byStep = Map.groupBy(moves, ({ step }) => step);
   const names = new Set(steps.map(({ name }) => name));
   const unlisted = [...byStep.keys()].find((name) => !names.has(name));
   if (unlisted !== undefined) throw invalid(`${source} has moves of step ${unlisted}, but no such step`);

@@ -1,5 +1,5 @@
 import type { Brokers } from '../brokers.ts';
-import { add, groupBy, nameOf, type Replicas, type Sizes } from '../model.ts';
+import { add, nameOf, type Replicas, type Sizes } from '../model.ts';
 import { changesLeader, copiesOf, type Change } from './change.ts';
 
 export const DEFAULT_MOVES_PER_BROKER = 10;
@@ -53,7 +53,7 @@ export function divideIntoBatches(
   brokers: Brokers,
   limits: BatchLimits,
 ): Batch[] {
-  const groups = groupBy(changes, (change) => `${needOf(change, brokers)} ${kindOf(change, brokers)}`);
+  const groups = Map.groupBy(changes, (change) => `${needOf(change, brokers)} ${kindOf(change, brokers)}`);
   return NEEDS.flatMap((need) =>
     KINDS.flatMap((kind) => {
       const own = groups.get(`${need} ${kind}`) ?? [];
@@ -105,7 +105,7 @@ function inPhases(changes: readonly Change[], need: Batch['need'], limits: Batch
     return (need === 'repair' ? 2 * (state?.isr ?? replicas).length : 0) + Number(!changesLeader(change));
   };
   const batches: Change[][] = [];
-  for (const [, phase] of [...groupBy(changes, phaseOf)].sort(([a], [b]) => a - b)) {
+  for (const [, phase] of [...Map.groupBy(changes, phaseOf)].sort(([a], [b]) => a - b)) {
     for (const batch of packFirstFit(batches.pop() ?? [], phase, limits)) batches.push(batch);
   }
   return batches;

@@ -1,5 +1,5 @@
 import { Failover } from '../failover.ts';
-import { groupBy, type Replicas } from '../model.ts';
+import { type Replicas } from '../model.ts';
 
 /**
  * Orders followers so that a broker's failure leaves the leaders balanced. Kafka elects the next replica in
@@ -12,7 +12,7 @@ import { groupBy, type Replicas } from '../model.ts';
 export function orderFollowers(free: readonly number[][], fixed: readonly Replicas[]): void {
   const failover = new Failover();
   for (const lists of [free, fixed]) for (const list of lists) failover.count(list);
-  for (const [leader, own] of groupBy(free, (list) => list[0]!))
+  for (const [leader, own] of Map.groupBy(free, (list) => list[0]!))
     new Successors(own, failover.leadersWithout(leader)).balance();
 }
 

@@ -1,7 +1,7 @@
 import { counted } from '../../platform/text/counted.ts';
 import { inputNotes } from '../input-check.ts';
 import { rackCount, type Levels } from '../levels.ts';
-import { ascending, groupBy, nameOf, type Note, type Partition, type Topic } from '../model.ts';
+import { ascending, nameOf, type Note, type Partition, type Topic } from '../model.ts';
 import { brokersText, listed, noteOn } from '../words.ts';
 import type { Change } from './change.ts';
 import type { Plan } from './plan.ts';
@@ -64,7 +64,7 @@ function partialCapacityNotes(all: readonly Partition[], { listing, disks, sizes
  */
 function fewerReplicasNotes({ changes }: Plan): Note[] {
   const lowered = changes.filter(({ partition, to }) => to.length < partition.replicas.length);
-  const byTopic = groupBy(lowered, ({ partition }) => partition.topic);
+  const byTopic = Map.groupBy(lowered, ({ partition }) => partition.topic);
   if (byTopic.size === 0) return [];
   const texts = [...byTopic].map(([topic, own]) => {
     const most = own.reduce((count, { partition }) => Math.max(count, partition.replicas.length), 0);

@@ -8,7 +8,6 @@ import {
 } from '../brokers.ts';
 import {
   ascending,
-  groupBy,
   isSameOrder,
   nameOf,
   partitionsOf,
@@ -298,6 +297,6 @@ function needsElection({ replicas, state }: Partition): boolean {
  * spread over racks.
  */
 function hasUnevenRacks({ targets, racks }: Brokers): boolean {
-  const members = [...groupBy(targets, (id) => racks.get(id)).values()];
+  const members = [...Map.groupBy(targets, (id) => racks.get(id)).values()];
   return members.some(({ length }) => length !== members[0]!.length);
 }

@@ -13,7 +13,7 @@ import {
   type ZonePolicy,
 } from '../../../placement/model/index.ts';
 import type { Brokers } from '../brokers.ts';
-import { groupBy, type RackPolicy, type Replicas } from '../model.ts';
+import { type RackPolicy, type Replicas } from '../model.ts';
 
 /** A partition in the form in which it is given to the planner. */
 export interface Row extends Measures {
@@ -137,8 +137,8 @@ function buildInput(
   const pins = new Map<string, Pin>();
   const membersOf = new Map<string, readonly number[]>();
   const ids = new Set(brokers.targets);
-  const groups = [...groupBy(rows.keys(), (i) => rows[i]!.group).values()];
-  for (const members of groups.flatMap((own) => [...groupBy(own, (i) => rows[i]!.factor).values()])) {
+  const groups = [...Map.groupBy(rows.keys(), (i) => rows[i]!.group).values()];
+  for (const members of groups.flatMap((own) => [...Map.groupBy(own, (i) => rows[i]!.factor).values()])) {
     const { group, factor } = rows[members[0]!]!;
     const resource = resourceOf(`${group}/${factor}`, members.length, factor);
     resources.push(resource);

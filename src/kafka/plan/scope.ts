@@ -3,7 +3,6 @@ import { closedText, type Brokers } from '../brokers.ts';
 import { brokersToStart } from '../input-check.ts';
 import {
   ascending,
-  groupBy,
   nameOf,
   partitionsOf,
   type Listing,
@@ -309,7 +308,7 @@ function describeShortage(
 }
 
 function leftAloneNotes(topics: readonly Topic[]): Note[] {
-  return [...groupBy(topics, ({ leftAlone }) => leftAlone)].flatMap(([why, own]) => {
+  return [...Map.groupBy(topics, ({ leftAlone }) => leftAlone)].flatMap(([why, own]) => {
     const names = own.map(({ name }) => name);
     return why === null
       ? []

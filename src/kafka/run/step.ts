@@ -1,5 +1,5 @@
 import { EvenkeelError } from '../../errors.ts';
-import { groupBy, nameOf, without } from '../model.ts';
+import { nameOf, without } from '../model.ts';
 import type { Move, Step } from '../steps.ts';
 import { listed } from '../words.ts';
 import { originIn, type Cluster } from './polls/cluster.ts';
@@ -98,7 +98,7 @@ export class StepRun {
   async #advance(cluster: Cluster): Promise<boolean> {
     const context = this.#context;
     const isOpen = (move: Move): boolean => !context.outcomes.has(move);
-    const by = groupBy(this.#step.moves.filter(isOpen), (move) => this.#progressOf(move, cluster));
+    const by = Map.groupBy(this.#step.moves.filter(isOpen), (move) => this.#progressOf(move, cluster));
     const of = (progress: PartitionProgress): Move[] => by.get(progress) ?? [];
     const moving = of('moving');
     this.#submitter.sawInFlight(moving);

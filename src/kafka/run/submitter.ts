@@ -1,5 +1,5 @@
 import { EvenkeelError } from '../../errors.ts';
-import { groupBy, nameOf } from '../model.ts';
+import { nameOf } from '../model.ts';
 import type { Move, Step } from '../steps.ts';
 import { listed } from '../words.ts';
 import type { Executed } from './admin.ts';
@@ -227,7 +227,7 @@ function settingText({ type, name, key }: Change): string {
 
 function ratesInForce(limits: readonly Rate[]): RatesInForce {
   const bytesOf = ({ bytes }: Rate): number | null => (bytes === Infinity ? null : bytes);
-  return [...groupBy(limits, bytesOf)]
+  return [...Map.groupBy(limits, bytesOf)]
     .sort(([a], [b]) => (a ?? 0) - (b ?? 0))
     .map(([bytes, rates]) => ({ bytes, brokers: brokersOf(rates) }));
 }

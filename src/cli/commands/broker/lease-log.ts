@@ -19,8 +19,7 @@ export function logLease(
 ): LeaseLog {
   const patientUntil = clock.now() + PATIENCE_MS;
   let had: boolean | null = null;
-  let onKnown = (): void => {};
-  const known = new Promise<void>((resolve) => (onKnown = resolve));
+  const { promise: known, resolve: onKnown } = Promise.withResolvers<void>();
   const check = (): void => {
     timer = clock.setTimeout(check, CHECK_MS);
     const has = broker.hasLease;

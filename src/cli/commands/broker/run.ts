@@ -160,9 +160,8 @@ async function runBroker(command: CliCommand, environment: CliEnvironment): Prom
   environment.onOutputLost((code) =>
     log.warn({ code }, 'standard output cannot be written; the broker continues without it'),
   );
-  let stoppedItself: (reason: Error) => void = () => undefined;
-  const stopped = new Promise<Error>((resolve) => (stoppedItself = resolve));
-  onUncaughtError((error) => stoppedItself(error));
+  const { promise: stopped, resolve: stoppedItself } = Promise.withResolvers<Error>();
+  onUncaughtError(stoppedItself);
   const net = waitingForOwnName(environment.net, environment.clock, (reason) => log.warn({}, reason));
   const broker = new ReferenceBroker({
     id,
@@ -189,7 +188,7 @@ async function runBroker(command: CliCommand, environment: CliEnvironment): Prom
     random: createSystemRandom(),
     disk: createLevelDisk(),
     log,
-    onStopped: (reason) => stoppedItself(reason),
+    onStopped: stoppedItself,
   });
   const start = async (): Promise<{ readonly address: string }> => {
     if (probeListen !== undefined) await net.listen(probeListen, probeListenOptions(broker));

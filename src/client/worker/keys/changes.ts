@@ -162,8 +162,8 @@ export class Changes {
       queue?.noteStall(this.#onTurn, call.beganAtMs, stalledMs);
       if (stalledMs >= this.#patienceMs) this.#giveUp(call);
     });
-    let end = (): void => {};
-    this.#open = { call, ended: new Promise((resolve) => (end = resolve)), end, isAwaited: false };
+    const { promise: ended, resolve: end } = Promise.withResolvers<void>();
+    this.#open = { call, ended, end, isAwaited: false };
     unawaited(
       this.#options
         .save(call, nextSequence())

@@ -24,9 +24,8 @@ interface Search {
   waiting: (() => void)[] | null;
 }
 
-/** The call in whose work the present code runs. Before Node 24 this slows every promise down, so it is on only during a search. */
+/** The call in whose work the present code runs. It is set only for calls that begin during a search. */
 const present = new AsyncLocalStorage<Use>();
-let searches = 0;
 
 /**
  * The calls of `use` that work on one value. It finds a *gap* for a save: a moment in which no call is in the middle of a change.
@@ -91,7 +90,6 @@ export class Uses {
   search(onGap: () => void, { isUrgent }: { readonly isUrgent: boolean }): void {
     this.#endSearch();
     if (this.isInGap) return onGap();
-    searches++;
     const waitFromMs = this.#clock.now() + (isUrgent ? 0 : HOLDS_MS);
     this.#search = { waitFromMs, onGap, waiting: null };
     this.#review();
@@ -102,7 +100,6 @@ export class Uses {
     for (const resume of this.#search.waiting ?? []) resume();
     this.#search = null;
     this.#timer.clear();
-    if (--searches === 0) present.disable();
   }
 
   #review(): void {

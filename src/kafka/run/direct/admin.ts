@@ -1,7 +1,7 @@
 import { API, API_ERROR } from 'kafka-ts';
 import { cordonedAmong, type Configs } from '../../input/broker-configs.ts';
 import { logDirsOf, type LogDirs } from '../../input/log-dirs.ts';
-import { groupBy, nameOf, without, type Topic } from '../../model.ts';
+import { nameOf, without, type Topic } from '../../model.ts';
 import type { Move } from '../../steps.ts';
 import { cordonedIn, type Admin, type Edit, type Executed, type LogDirFilter } from '../admin.ts';
 import { CallFailure, returnCallFailure } from '../call-failure.ts';
@@ -134,5 +134,5 @@ export class DirectAdmin implements Admin {
 }
 
 function byTopic(moves: readonly Move[]): [string, Move[]][] {
-  return [...groupBy(moves, ({ topic }) => topic)];
+  return [...Map.groupBy(moves, ({ topic }) => topic)];
 }

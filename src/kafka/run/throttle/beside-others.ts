@@ -3,7 +3,6 @@
 // Kafka has no conditional write, and its tools write a list of throttled replicas only whole. So a run writes a list only from
 // a fresh poll, and trusts the result only after more time than another run could need between its own poll and its write.
 // If two runs have added entries for the same broker, both see that meanwhile, and both take theirs out again.
-import { groupBy } from '../../model.ts';
 import type { Cluster } from '../polls/cluster.ts';
 import type { Patience } from '../polls/streak.ts';
 import { entriesOf, isList } from './settings.ts';
@@ -24,6 +23,6 @@ export function nextChangesBesideOthers(changes: readonly Change[], cluster: Clu
   const additions = changes
     .filter(({ values }) => values.length > 0)
     .map((list) => ({ ...list, value: [...new Set([...entriesOf(list, cluster), ...list.values])].join() }));
-  const byTopic = groupBy(additions.length > 0 ? additions : changes, ({ name }) => name);
+  const byTopic = Map.groupBy(additions.length > 0 ? additions : changes, ({ name }) => name);
   return [...byTopic.values()].slice(0, MOST_CALLS_PER_POLL).flat();
 }

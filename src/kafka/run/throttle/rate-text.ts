@@ -1,5 +1,5 @@
 import { exactBytesText } from '../../../platform/text/byte-sizes.ts';
-import { ascending, groupBy } from '../../model.ts';
+import { ascending } from '../../model.ts';
 import { brokersText, listed } from '../../words.ts';
 import { LISTS, RATES } from './settings.ts';
 import type { Rate } from './broker-rates.ts';
@@ -12,7 +12,7 @@ export function brokersOf(rates: readonly Rate[]): number[] {
 
 /** Returns notes that say how the run treats the throttle rates that others have set. */
 export function foreignRateNotes(limits: readonly Rate[], throttleBytes: number): string[] {
-  const alike = groupBy(limits, ({ owner, bytes, before }) => [owner, bytes, before].join());
+  const alike = Map.groupBy(limits, ({ owner, bytes, before }) => [owner, bytes, before].join());
   return [...alike.values()].flatMap((rates) => {
     const { owner, bytes, before } = rates[0]!;
     const brokers = brokersText(brokersOf(rates));

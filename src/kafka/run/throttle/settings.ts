@@ -1,5 +1,5 @@
 // Kafka's throttle settings: two lists of replicas on each topic, and two rates on each broker.
-import { ascending, groupBy, without } from '../../model.ts';
+import { ascending, without } from '../../model.ts';
 import type { Move } from '../../steps.ts';
 import { originIn, type Cluster } from '../polls/cluster.ts';
 
@@ -59,7 +59,7 @@ export function rateOn(broker: number, key: string): Setting {
  * replicas, and the follower list the new ones.
  */
 export function listsFor(moves: readonly Move[], cluster: Cluster): Claim[] {
-  return [...groupBy(moves, ({ topic }) => topic)].flatMap(([name, own]): Claim[] => {
+  return [...Map.groupBy(moves, ({ topic }) => topic)].flatMap(([name, own]): Claim[] => {
     const entries = (brokersOf: (move: Move) => readonly number[]): string[] =>
       own.flatMap((move) => brokersOf(move).map((id) => `${move.partition}:${id}`));
     return [
