@@ -2,6 +2,7 @@
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { http, Line, registration, verdictOf, type Said } from '../../tests/support/clients/raw-clients.ts';
+import { unawaited } from '../../src/platform/unawaited.ts';
 
 const [flood = '', port, seconds] = process.argv.slice(2);
 const address = `127.0.0.1:${port}`;
@@ -13,12 +14,14 @@ const count = (verdict: string): void => void (verdicts[verdict] = (verdicts[ver
 /** Keeps `inFlight` requests under way. */
 function repeat(inFlight: number, send: () => Promise<Said>): void {
   const again = (): void =>
-    void send()
-      .then(verdictOf, () => 'dropped')
-      .then((verdict) => {
-        count(verdict);
-        if (verdict !== 'closed') again();
-      });
+    unawaited(
+      send()
+        .then(verdictOf, () => 'dropped')
+        .then((verdict) => {
+          count(verdict);
+          if (verdict !== 'closed') again();
+        }),
+    );
   for (let n = 0; n < inFlight; n++) again();
 }
 

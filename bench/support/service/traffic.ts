@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describeThrown } from '../../../src/platform/thrown.ts';
+import { unawaited } from '../../../src/platform/unawaited.ts';
 import type { System } from './system.ts';
 
 /** All keys together get at most this many requests a second. */
@@ -52,7 +53,7 @@ export class Traffic {
     const { keys } = this.#system;
     const stepMs = 1_000 / REQUESTS_PER_SECOND;
     for (const [n, key] of keys.entries())
-      setTimeout(() => void this.#call(key, keys.length * stepMs), n * stepMs);
+      setTimeout(() => unawaited(this.#call(key, keys.length * stepMs)), n * stepMs);
   }
 
   stop(): void {

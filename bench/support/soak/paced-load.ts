@@ -1,3 +1,5 @@
+import { unawaited } from '../../../src/platform/unawaited.ts';
+
 /** A load that starts its steps at a fixed rate, and notices when they stop succeeding. */
 
 /** A load without a successful step for this long has stopped working. */

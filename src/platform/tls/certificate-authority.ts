@@ -99,5 +99,5 @@ function newKeys(): Promise<webcrypto.CryptoKeyPair> {
 
 function pemOf(certificate: x509.X509Certificate, { privateKey }: webcrypto.CryptoKeyPair): KeyPair {
   const key = KeyObject.from(privateKey).export({ type: 'pkcs8', format: 'pem' });
-  return { cert: `${certificate.toString('pem')}\n`, key: key.toString() };
+  return { cert: `${certificate.toString('pem')}\n`, key };
 }

@@ -58,7 +58,7 @@ export class ControlPlane {
     const port = await freePort();
     this.#server = `https://127.0.0.1:${port}`;
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
-    const key = this.#write('accounts.key', privateKey.export({ type: 'sec1', format: 'pem' }).toString());
+    const key = this.#write('accounts.key', privateKey.export({ type: 'sec1', format: 'pem' }));
     this.#spawn('kube-apiserver', {
       'etcd-servers': etcd,
       'bind-address': '127.0.0.1',

@@ -121,7 +121,8 @@ function sha1(password: string, ...parts: readonly Buffer[]): Buffer {
 }
 
 function keyPem(der: Buffer): string {
-  return createPrivateKey({ key: der, format: 'der', type: 'pkcs8' })
-    .export({ format: 'pem', type: 'pkcs8' })
-    .toString();
+  return createPrivateKey({ key: der, format: 'der', type: 'pkcs8' }).export({
+    format: 'pem',
+    type: 'pkcs8',
+  });
 }
