@@ -87,7 +87,7 @@ const AFTER_A_RESTORE = ['takeInventory', 'resumeShards'];
 describe('after random commands the state', () => {
   it('can be read from its snapshot and imported from its export', async () => {
     const accepted = new Set<string>();
-    const draws = fc.iterator(fc.noBias(fc.nat(100_000)));
+    const draws = fc.iterator(fc.noBias(fc.nat(100_000)), { minLength: Infinity });
     await fc.assert(
       fc.property(scriptArbitrary, draws, (script, numbers) => {
         const h = new Harness();
