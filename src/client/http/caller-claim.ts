@@ -62,7 +62,16 @@ function restoreHeaders(request: IncomingMessage, [, , changed, lines]: Claim): 
     values.push(raw[at + 1]!);
     headers[name] = isChangedByHop(name, changed) ? values.join(', ') : parsed[name];
   }
-  request.rawHeaders = raw;
+  setRawHeaders(request, raw);
   request.headers = headers;
   request.headersDistinct = distinct;
+}
+
+let headersCount: symbol | undefined;
+
+/** Node keeps the length of `rawHeaders` under a symbol, and its server throws if the list is then shorter. */
+function setRawHeaders(request: IncomingMessage, raw: string[]): void {
+  request.rawHeaders = raw;
+  headersCount ??= Object.getOwnPropertySymbols(request).find((key) => key.description === 'kHeadersCount');
+  if (headersCount !== undefined) Reflect.set(request, headersCount, raw.length);
 }

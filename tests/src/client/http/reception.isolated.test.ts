@@ -8,7 +8,9 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, it, onTestFinished } from 'vitest';
 import { wrapBody, type Body } from '../../../../src/client/http/body.ts';
+import { CALLER_HEADER, HOP_HEADER } from '../../../../src/client/http/headers.ts';
 import { ownHopKey } from '../../../../src/client/http/hop-keys.ts';
+import { prove } from '../../../../src/client/http/hop-proof.ts';
 import { openReception } from '../../../../src/client/http/reception.ts';
 import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 
@@ -96,4 +98,12 @@ it('a server keeps its own emit after unproven hops that Node answers itself', a
   const pipelined = `POST / HTTP/1.1\r\n${headers}\r\n\r\n`.repeat(20);
   await once(send(headers, pipelined), 'data');
   expect(Object.hasOwn(server, 'emit')).toBe(false);
+});
+
+it('a hop reaches its route with the headers of its caller, which are fewer than those that Node has counted', async () => {
+  const { server, send } = await start();
+  const proof = prove(ownHopKey(), [[null], '1.1', [], []]);
+  send(`Host: a\r\n${HOP_HEADER}: mark\r\n${CALLER_HEADER}: ${proof}`);
+  const [request] = await once(server, 'request');
+  expect(request.rawHeaders).toEqual(['Host', 'a']);
 });
