@@ -95,7 +95,6 @@ function serveHttp(options: ListenOptions, parts: Parts): HttpServer {
     if (refusal !== undefined) options.onRefused?.({ ...refusal, host: request.socket.remoteAddress ?? '' });
     return refusal;
   };
-  // Later versions of Node ask `shouldUpgradeCallback`. Earlier ones hand over every upgrade.
   const settings = { ...HEAD_LIMITS, keepAliveTimeout: KEEP_ALIVE_MS, shouldUpgradeCallback: wantsWebSocket };
   const server = createHttpServer(settings, (request, response) => {
     const client = parts.clients.get(request.socket);
@@ -120,11 +119,6 @@ function serveHttp(options: ListenOptions, parts: Parts): HttpServer {
     // An upgrade is refused while responses are outstanding, because they would be written into the WebSocket
     // stream.
     if (parts.clients.get(socket)?.unanswered !== 0) return void socket.destroy();
-    if (!wantsWebSocket(request)) {
-      socket.unshift(Buffer.concat([headWithoutUpgrade(request), head]));
-      readHttp(server, socket);
-      return;
-    }
     const refusal = screen(request, false);
     const upgrade = upgrades.get(pathOf(request));
     if (refusal === undefined && upgrade !== undefined) upgrade(request, socket, head);
@@ -144,19 +138,9 @@ function readHttp(server: HttpServer, socket: Duplex): void {
 
 function ignore(): void {}
 
+/** A server may ignore an offer such as `Upgrade: h2c` (RFC 9110, 7.8), which Java and curl make unasked. */
 function wantsWebSocket({ headers }: IncomingMessage): boolean {
   return headers.upgrade?.toLowerCase() === 'websocket';
-}
-
-/**
- * Rebuilds the head of a request without its `Upgrade` header, so that it can be served as plain HTTP. A
- * server may ignore an offer such as `Upgrade: h2c` (RFC 9110, 7.8), which Java and curl make unasked.
- */
-function headWithoutUpgrade({ method, url, httpVersion, rawHeaders }: IncomingMessage): Buffer {
-  const lines = rawHeaders.flatMap((name, i) =>
-    i % 2 === 1 || name.toLowerCase() === 'upgrade' ? [] : [`${name}:${rawHeaders[i + 1]}\r\n`],
-  );
-  return Buffer.from(`${method} ${url} HTTP/${httpVersion}\r\n${lines.join('')}\r\n`, 'latin1');
 }
 
 function pathOf({ url = '' }: IncomingMessage): string {

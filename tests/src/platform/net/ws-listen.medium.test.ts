@@ -356,7 +356,7 @@ test('an upgrade behind an unanswered request ends the connection', async () => 
   const { idle } = await listen({ http: () => {} });
   const [socket] = await idle(1);
   const head = 'GET / HTTP/1.1\r\nhost: localhost\r\n';
-  socket.write(`${head}\r\n${head}connection: upgrade\r\nupgrade: h2c\r\n\r\n`);
+  socket.write(`${head}\r\n${head}connection: upgrade\r\nupgrade: websocket\r\n\r\n`);
   await once(socket, 'close');
   expect(socket.bytesRead).toBe(0);
 });
