@@ -43,8 +43,13 @@ export async function socketsWith(options: LoginOptions): Promise<Transport> {
   return new Sockets(await Logins.read(options));
 }
 
+interface Session {
+  readonly broker: Broker;
+  readonly access: Access;
+}
+
 interface Connection {
-  readonly broker: Promise<Broker>;
+  readonly session: Promise<Session>;
   /** How many requests are using it. After a denial, it stays open until they have their responses. */
   users: number;
 }
@@ -70,7 +75,7 @@ class Sockets implements Transport {
     const name = addressText(to);
     const known = this.#current.get(name);
     const connection = known ?? {
-      broker: this.#logins.connect(name, (access) => this.#connect(to, access)),
+      session: this.#logins.connect(name, (access) => this.#connect(to, access)),
       users: 0,
     };
     const replace = (): void => {
@@ -78,23 +83,25 @@ class Sockets implements Transport {
     };
     this.#current.set(name, connection);
     connection.users++;
-    let broker: Broker | undefined;
+    let session: Session | undefined;
     try {
-      broker = await connection.broker;
-      const response = await responseOf(broker, api, request);
+      session = await connection.session;
+      const response = await responseOf(session.broker, api, request);
       if (isRepeat || !mayBeDenial(api.apiKey, request, response)) return response;
+      session.access.sasl?.doubtToken?.();
       replace();
     } catch (error) {
-      if (broker !== undefined && LACKS_API.test(String(error))) throw new NoResponse('api', reasonOf(error));
+      if (session !== undefined && LACKS_API.test(String(error)))
+        throw new NoResponse('api', reasonOf(error));
       replace();
-      if (broker === undefined) throw error;
+      if (session === undefined) throw error;
       // The other requests on this connection would only wait for their own time limits.
-      await this.#disconnect(broker);
+      await this.#disconnect(session.broker);
       if (isRepeat || known === undefined || !CLOSED_BY_BROKER.test(String(error)))
         throw new NoResponse('request', reasonOf(error));
     } finally {
-      if (--connection.users === 0 && broker !== undefined && this.#current.get(name) !== connection)
-        await this.#disconnect(broker);
+      if (--connection.users === 0 && session !== undefined && this.#current.get(name) !== connection)
+        await this.#disconnect(session.broker);
     }
     return this.send(to, api, request, true);
   }
@@ -106,7 +113,7 @@ class Sockets implements Transport {
   }
 
   /** Each `Broker` connects only once, because it would connect again with the settings that it was made with. */
-  async #connect({ host, port }: Address, access: Access): Promise<Broker> {
+  async #connect({ host, port }: Address, access: Access): Promise<Session> {
     if (this.#isClosed) throw new NoResponse('connection', 'the command has ended');
     const broker = new Broker({ options: { host, port }, ...LIMITS, ...access });
     this.#open.add(broker);
@@ -118,7 +125,7 @@ class Sockets implements Transport {
       if (error instanceof KafkaTSApiError) throw new NoResponse('login', errorText(error));
       throw new NoResponse('connection', access.explain(reasonOf(error)));
     }
-    return broker;
+    return { broker, access };
   }
 
   #disconnect(broker: Broker): Promise<void> {

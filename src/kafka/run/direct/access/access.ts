@@ -1,8 +1,8 @@
 // Translates the properties file of Kafka's clients. A setting about security is either honoured or refused, and never ignored.
 import type { ConnectionOptions } from 'node:tls';
-import type { SASLProvider } from 'kafka-ts';
 import { createSystemClock, type Clock } from '../../../../platform/clock.ts';
 import { Files } from './files.ts';
+import type { Sasl } from './oauthbearer.ts';
 import { Properties } from './properties.ts';
 import { saslOf } from './sasl.ts';
 import { tlsOf } from './tls.ts';
@@ -18,7 +18,7 @@ export interface Access {
   readonly protocol: string;
   readonly clientId: string;
   readonly ssl: ConnectionOptions | null;
-  readonly sasl: SASLProvider | null;
+  readonly sasl: Sasl | null;
   /** Adds what the settings may have to do with it to the reason why a connection could not be made. */
   readonly explain: (reason: string) => string;
 }

@@ -1,9 +1,9 @@
-import { KafkaTSApiError, saslPlain, type SASLProvider } from 'kafka-ts';
+import { KafkaTSApiError, saslPlain } from 'kafka-ts';
 import type { Clock } from '../../../../platform/clock.ts';
 import { errorText, NoResponse } from '../outcomes.ts';
 import { JAAS, jaasOptions } from './jaas.ts';
 import { oauthSettingsOf } from './oauth-settings.ts';
-import { oauthBearer } from './oauthbearer.ts';
+import { oauthBearer, type Sasl } from './oauthbearer.ts';
 import type { Properties } from './properties.ts';
 import { scram } from './scram.ts';
 import { requestToken } from './token-endpoint.ts';
@@ -11,7 +11,7 @@ import { requestToken } from './token-endpoint.ts';
 const MECHANISMS = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512', 'OAUTHBEARER'] as const;
 
 /** @throws EvenkeelError `invalid_argument`, `limit_exceeded` or `not_found` */
-export async function saslOf(properties: Properties, clock: Clock): Promise<SASLProvider> {
+export async function saslOf(properties: Properties, clock: Clock): Promise<Sasl> {
   const key = properties.nameAmong('sasl.mechanism', 'sasl.mechanisms');
   // Kerberos is the default, but these settings show that the user does not want it.
   const sign = properties.unread.find((each) => /^sasl\.(?:username$|oauthbearer\.)/.test(each));

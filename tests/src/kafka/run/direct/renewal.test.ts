@@ -102,25 +102,44 @@ describe('a login that has expired', () => {
     });
   });
 
-  it('asks for no new token while the present one lasts, since a missing ACL would cause that at every request', async () => {
-    let count = 0;
-    const issuer = createServer((_, response) =>
-      response.end(JSON.stringify({ access_token: `token-${++count}`, expires_in: 1e6 })),
+  async function startWithIssuer() {
+    const issuer = { count: 0, refuses: false };
+    const server = createServer((_, response) =>
+      issuer.refuses
+        ? response.writeHead(400).end()
+        : response.end(JSON.stringify({ access_token: `token-${++issuer.count}`, expires_in: 1e6 })),
     );
-    await once(issuer.listen(0, '127.0.0.1'), 'listening');
-    onTestFinished(() => void issuer.close());
-    const { broker, list } = await start(
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => void server.close());
+    const started = await start(
       saved(
-        `security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\nsasl.oauthbearer.method=oidc\nsasl.oauthbearer.client.id=op\nsasl.oauthbearer.client.secret=s\nsasl.oauthbearer.token.endpoint.url=http://127.0.0.1:${(issuer.address() as AddressInfo).port}`,
+        `security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\nsasl.oauthbearer.method=oidc\nsasl.oauthbearer.client.id=op\nsasl.oauthbearer.client.secret=s\nsasl.oauthbearer.token.endpoint.url=http://127.0.0.1:${(server.address() as AddressInfo).port}`,
       ),
     );
-    await list();
-    broker.grants = () => false;
-    expect(await list()).toBe('empty');
-    broker.grants = () => true;
+    await started.list();
+    return { ...started, issuer };
+  }
+
+  it('gets a new token if the broker denies one that should still last, and keeps it over a close', async () => {
+    const { broker, list } = await startWithIssuer();
+    broker.grants = (token) => token !== 'token-1';
+    expect(await list()).toBe('listed');
     broker.close();
     expect(await list()).toBe('listed');
-    expect(broker.logins).toEqual(['token-1', 'token-1', 'token-1']);
+    expect(broker.logins).toEqual(['token-1', 'token-2', 'token-2']);
+  });
+
+  it('gets only one new token for the denials of a missing ACL', async () => {
+    const { broker, list, issuer } = await startWithIssuer();
+    broker.grants = () => false;
+    expect([await list(), await list(), await list(), issuer.count]).toEqual(['empty', 'empty', 'empty', 2]);
+  });
+
+  it('keeps a token that still lasts, if the endpoint gives no new one after a denial', async () => {
+    const { broker, list, issuer } = await startWithIssuer();
+    issuer.refuses = true;
+    broker.grants = () => broker.logins.length > 1;
+    expect([await list(), broker.logins]).toEqual(['listed', ['token-1', 'token-1']]);
   });
 
   it('is not the cause if a new login is denied too', async () => {
