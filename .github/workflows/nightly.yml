@@ -24,7 +24,6 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@v6
         with:
-          # The image runs this version, and each commit is checked on the oldest one.
           node-version: 26
           cache: npm
       # The nightly suite fails without these programs. The runner's image has the others, such as Chrome and jq.

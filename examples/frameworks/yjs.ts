@@ -11,14 +11,13 @@ import { applyUpdate, encodeSnapshot, snapshot } from 'yjs';
 import { checkJournals, Journal } from '../journal.ts';
 
 const port = Number(process.argv[2] ?? 8001);
-const ORIGIN = 'http://localhost';
 const server = createServer((_, response) => response.writeHead(426).end());
 
 /** Serves the documents of one shard. It loads and unloads them by name, and stores each update as it applies it. */
 function createDocuments(): Hocuspocus {
   return new Hocuspocus({
-    async onConnect({ request, documentName }) {
-      if (request.url !== `${ORIGIN}/${documentName}`)
+    async onConnect({ context, documentName }) {
+      if (context.path !== `/${documentName}`)
         throw new Error('a socket serves only the document that its path names');
     },
     async onLoadDocument({ document, documentName }) {
@@ -51,10 +50,19 @@ const worker = await joinCluster({
 
 new WebSocketServer({ server }).on('connection', (client, request) => {
   const documents = worker.shardFor(request).state;
-  const connection = documents.handleConnection(client, new Request(ORIGIN + request.url));
+  // A `Request` would normalise the path, which must stay the key that chose this worker.
+  const connection = documents.handleConnection(client, new Request('http://localhost'), {
+    path: request.url,
+  });
+  // Hocuspocus closes a connection from which it hears nothing, such as that of a mere viewer.
+  const pings = setInterval(() => client.ping(), 30_000);
+  client.on('pong', () => connection.touch());
   client.on('message', (data: Buffer) => connection.handleMessage(data));
   client.on('error', console.error);
-  client.on('close', (code, reason) => connection.handleClose({ code, reason: String(reason) }));
+  client.on('close', (code, reason) => {
+    clearInterval(pings);
+    connection.handleClose({ code, reason: String(reason) });
+  });
 });
 
 worker.serve(server, { resource: 'documents', key: ({ url }) => url });

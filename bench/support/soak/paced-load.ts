@@ -1,6 +1,5 @@
+// A load that starts its steps at a fixed rate, and notices when they stop succeeding.
 import { unawaited } from '../../../src/platform/unawaited.ts';
-
-/** A load that starts its steps at a fixed rate, and notices when they stop succeeding. */
 
 /** A load without a successful step for this long has stopped working. */
 const STALL_MS = 60_000;

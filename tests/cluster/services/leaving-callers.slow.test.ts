@@ -12,7 +12,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import express from 'express';
 import Fastify, { type RouteHandlerMethod } from 'fastify';
-import Koa from 'koa';
+import Koa2 from 'koa-2';
 import { expect, it, onTestFinished } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
 import { stateByKey } from '../../../src/client/index.ts';
@@ -50,7 +50,7 @@ type Route = () => Promise<void>;
 /** Servers whose answer to a caller who has left is skipped or late, each around a route that the test ends. */
 const APPS: Record<string, (route: Route) => Promise<Server>> = {
   async 'Koa 2, with the middleware of the guide'(route) {
-    const app = new Koa().use(async (context: { writable: boolean; res: ServerResponse }, next: Route) => {
+    const app = new Koa2().use(async (context: { writable: boolean; res: ServerResponse }, next: Route) => {
       try {
         await next();
       } finally {
