@@ -33,6 +33,8 @@ curl --silent --fail --retry 60 --retry-delay 1 --retry-connrefused --noproxy '*
 printf 'registry=%s\n//127.0.0.1:%s/:_authToken=none\n' "$registry" "$port" >"$scratch/npmrc"
 export npm_config_userconfig=$scratch/npmrc npm_config_registry=$registry npm_config_cache=$scratch/npm YARN_REGISTRY=$registry
 export npm_config_audit=false npm_config_fund=false npm_config_loglevel=error
+# `pnpm exec` checks the install again, so it needs the same settings as `pnpm add`. Our packages are only seconds old.
+export pnpm_config_registry=$registry pnpm_config_store_dir=$scratch/pnpm pnpm_config_minimum_release_age=0
 unset ACTIONS_ID_TOKEN_REQUEST_URL NPM_CONFIG_REGISTRY
 
 publish() { "$root/node_modules/.bin/tsx" "$root/scripts/publish/main.ts" push "$release" npm; }
@@ -53,7 +55,7 @@ for manager in npm pnpm yarn; do
   echo '{ "private": true }' >package.json
   case $manager in
     npm) add=(npm install) run=(npx) ;;
-    pnpm) add=(pnpm add --reporter silent --registry "$registry" --store-dir "$scratch/pnpm" --config.minimum-release-age=0) run=(pnpm exec) ;;
+    pnpm) add=(pnpm add --reporter silent) run=(pnpm exec) ;;
     yarn) add=(yarn add --silent --registry "$registry" --cache-folder "$scratch/yarn") run=(yarn --silent) ;;
   esac
   timeout 5m "${add[@]}" --ignore-scripts @evenkeel/client
