@@ -91,8 +91,10 @@ function receiveRequest(start: RequestStart): void {
  * it with a request unread.
  */
 function keepConnection({ request: { socket }, response, server }: RequestStart): void {
-  // Without that limit, Node would not lift this one for the next request. A connection can also be a plain stream, which has no limits.
-  if (!(server as Server).keepAliveTimeout || !('setTimeout' in socket)) return;
+  // Without a `keepAliveTimeout`, Node would not lift our idle limit for the next request.
+  if (!(server as Server).keepAliveTimeout) return;
+  // A server also accepts a plain stream as a connection, and that has no idle limit.
+  if (!('setTimeout' in socket)) return;
   // Node states this field in `Keep-Alive`. A header of ours would change how `writeHead` treats the program's.
   Object.assign(response, { _keepAliveTimeout: IDLE_MS.stated });
   response.once('close', () => socket.setTimeout(IDLE_MS.kept));

@@ -16,7 +16,7 @@ export interface Token {
 }
 
 export interface Sasl extends SASLProvider {
-  /** Makes the next login ask for a new token, since a broker has denied a request. */
+  /** Makes the next login ask for a new token, since a broker has denied a request. The old one serves if that fails. */
   readonly doubtToken?: () => void;
 }
 
@@ -59,8 +59,8 @@ export function oauthBearer(
       const ask = async (text: string): Promise<string> =>
         String((await sendRequest(API.SASL_AUTHENTICATE, { authBytes: Buffer.from(text) })).authBytes ?? '');
       const old = kept !== null && clock.wallNow() < kept.untilMs ? kept.value : null;
-      const token =
-        old === null ? await shareRenewal() : isDoubted ? await shareRenewal().catch(() => old) : old;
+      let token = old ?? (await shareRenewal());
+      if (token === old && isDoubted) token = await shareRenewal().catch(() => old);
       // A broker refuses a token with a challenge, and sends an error code only after the client has acknowledged that.
       const challenge = await ask(['n,,', `auth=Bearer ${token}`, ...extensions, '', ''].join(SEPARATOR));
       if (challenge === '') return;
