@@ -7,15 +7,11 @@ import type { Pass } from './walk/index.ts';
 /** The rows whose leader may be replaced now, by shard key. */
 export type Vacancies = ReadonlyMap<string, Assignment>;
 
-/**
- * What the planner remembers of the last layout that it computed. This is a cache: without it the planner is
- * slower, but decides the same.
- */
-export interface Memo {
-  readonly findings: Findings;
-  /** The id of the layout that stood after that pass. */
+/** What a pass must know of the last layout that was computed, to tell whether another one is needed. */
+export interface LastLayout {
+  /** The id of the layout that stood afterwards. */
   readonly layoutId: number | undefined;
-  /** The `vacancyKey` after that pass, or `null` if the pass gave some shard a leader. */
+  /** The `vacancyKey` at that time, or `null` if the layout has placed some shard. */
   readonly vacancyKey: string | null;
   /** The cluster time (ms) at which the layout becomes outdated even if no row changes. */
   readonly expiresAtMs: number;
@@ -23,6 +19,15 @@ export interface Memo {
   readonly awaitsWorkers: boolean;
   /** The serial of the first event that was left unanswered, to wait for further events. */
   readonly firstUnanswered: number | undefined;
+}
+
+/**
+ * What the planner remembers of the last layout that it computed. This is a cache: without it the planner is
+ * slower, but decides the same.
+ */
+export interface Memo {
+  readonly last: LastLayout;
+  readonly findings: Findings;
   /**
    * The layout that was computed for the waiting events, and its `inputKey`. If the key is unchanged when the
    * events are due, the layout is reused.
@@ -30,19 +35,19 @@ export interface Memo {
   readonly previewed: { readonly layout: ComputedLayout; readonly inputKey: string } | null;
 }
 
-/** Whether nothing that matters has changed since the remembered layout, so that another would be the same. */
-export function isCurrent(memo: Memo, pass: Pass, vacant: Vacancies): boolean {
+/** Whether nothing that matters has changed since the last layout, so that another would be the same. */
+export function isCurrent(last: LastLayout, pass: Pass, vacant: Vacancies): boolean {
   const { cluster, nowMs } = pass;
   const { layout: current, events } = cluster.facts;
-  if (nowMs >= memo.expiresAtMs || memo.layoutId !== current?.id) return false;
+  if (nowMs >= last.expiresAtMs || last.layoutId !== current?.id) return false;
   // If no move is left, a new event may turn out to move nothing, and is then answered at once.
-  if (cluster.queue.isEmpty && memo.firstUnanswered !== events[0]?.serial) return false;
-  return memo.vacancyKey === vacancyKey(pass, vacant, memo.awaitsWorkers);
+  if (cluster.queue.isEmpty && last.firstUnanswered !== events[0]?.serial) return false;
+  return last.vacancyKey === vacancyKey(pass, vacant, last.awaitsWorkers);
 }
 
 /** Returns the previewed layout if it was computed from the same inputs, and has not expired. */
 export function reusablePreview(memo: Memo | null, key: string | null, nowMs: number): ComputedLayout | null {
-  if (memo === null || nowMs >= memo.expiresAtMs) return null;
+  if (memo === null || nowMs >= memo.last.expiresAtMs) return null;
   return memo.previewed?.inputKey === key ? memo.previewed.layout : null;
 }
 
@@ -72,9 +77,12 @@ export function vacancyKey(pass: Pass, vacant: Vacancies, awaitsWorkers: boolean
   return JSON.stringify({
     waiting,
     generations: sumOfGenerations(vacant),
-    brokersAndResources: cluster.version,
+    brokersAndResources: cluster.checksum,
     hasMovesLeft: !cluster.queue.isEmpty,
-    freeCapacity: unplaced === 0 ? [] : Array.from(cluster.brokers.keys(), (id) => pass.freeCapacity(id)),
+    freeCapacity:
+      unplaced === 0
+        ? []
+        : [...cluster.brokers.keys()].sort(compareStrings).map((id) => pass.freeCapacity(id)),
     unheard: [...reports.unheard].sort(compareStrings),
   });
 }

@@ -29,7 +29,7 @@ import {
   type PlacementSnapshot,
 } from './model/index.ts';
 import { collectCauses, replanSome, type Replanned } from './replan.ts';
-import { resourcesOf } from './service/index.ts';
+import { resourcesOf, withSharers } from './service/index.ts';
 import { MoveQueue, shardsOf, type Cluster, type Pass } from './walk/index.ts';
 
 /** Beside fewer shards than this, all at rest, a whole layout is quick and disturbs nothing. Its figures are also exact. */
@@ -42,6 +42,8 @@ const FEW_SHARDS = 1_000;
 export interface Basis extends Pick<Cluster, 'brokers' | 'resources'> {
   /** The serial of the last event that the layout answers. */
   readonly answers: number;
+  /** The keys of the resources that had a shard without a leader. Such a shard may get one without a further event. */
+  readonly lacking: ReadonlySet<string>;
   /** The objective of the last whole layout, and the streams' part of it. */
   readonly measured: Pick<ComputedLayout, 'objective' | 'objectiveOfStreams'>;
 }
@@ -63,15 +65,15 @@ export function isFinal({ facts: { layout, events } }: Cluster): boolean {
   return events.length === 0 && layout?.expiresAtMs === null && layout.sparesCopies !== 'resting';
 }
 
-export function takeBasis(
-  { brokers, resources, facts }: Cluster,
-  { objective, objectiveOfStreams }: Basis['measured'],
-): Basis {
+export function takeBasis(cluster: Cluster, { objective, objectiveOfStreams }: Basis['measured']): Basis {
+  const { brokers, resources, facts, unserved } = cluster;
+  const lacking = unserved.keys().map((shard) => splitShard(shard).resource);
   return {
     measured: { objective, ...(objectiveOfStreams && { objectiveOfStreams }) },
     brokers: new Map(brokers),
     resources: new Map(resources),
     answers: facts.events.at(-1)?.serial ?? 0,
+    lacking: new Set([...lacking, ...cluster.withUnplaced()]),
   };
 }
 
@@ -88,15 +90,10 @@ export function findServicesAlone(pass: Pass, vacant: Vacancies, basis: Basis): 
   const { layout: current } = cluster.facts;
   if (current === null || current.discarded || cluster.workersOf.size === 0) return null;
   if (cluster.resources.size < 2 || nowMs >= (current.expiresAtMs ?? Infinity)) return null;
-  const keys = findConcerned(pass, vacant, basis);
-  if (keys === null) return null;
-  const ids = new Set<string>();
-  // The loop also visits the keys that it adds.
-  for (const key of keys)
-    for (const worker of cluster.workersOf.get(key) ?? []) {
-      ids.add(worker.id);
-      for (const other of resourcesOf(worker)) keys.add(other);
-    }
+  const concerned = findConcerned(pass, vacant, basis);
+  if (concerned === null) return null;
+  const keys = withSharers(concerned, cluster.workersOf);
+  const ids = new Set([...keys].flatMap((key) => cluster.workersOf.get(key) ?? []).map(({ id }) => id));
   const resources = [...keys].flatMap((key) => cluster.resources.get(key) ?? []);
   if (resources.length === cluster.resources.size || !resources.every(isService)) return null;
 
@@ -120,8 +117,12 @@ function findConcerned(pass: Pass, vacant: Vacancies, basis: Basis): Set<string>
   const keys = new Set([...vacant.keys(), ...promoted].map((shard) => splitShard(shard).resource));
   const causes = listAllCauses(pass, basis);
   if (causes === null) return null;
-  for (const { broker = '', resource } of causes) {
-    const own = resource === undefined ? resourcesOf(cluster.brokers.get(broker)) : [resource];
+  const resourcesOfCause = ({ broker = '', resource, shard }: Cause): readonly string[] => {
+    // The state names only a few of the shards that have got a leader.
+    if (shard !== undefined) return [splitShard(shard).resource, ...basis.lacking];
+    return resource === undefined ? resourcesOf(cluster.brokers.get(broker)) : [resource];
+  };
+  for (const own of causes.map(resourcesOfCause)) {
     if (own.length === 0) return null;
     for (const key of own) keys.add(key);
   }
@@ -137,8 +138,9 @@ function listAllCauses(pass: Pass, basis: Basis): Cause[] | null {
   const { brokers, resources, facts } = pass.cluster;
   const noted = collectCauses(pass);
   const isBasisWritten = facts.events.every(({ serial }) => serial > basis.answers);
-  if (!isBasisWritten || noted.some(({ event, shard }) => shard !== undefined || !EVENTS[event].replaces))
-    return null;
+  const isVague = ({ event, shard }: Cause): boolean =>
+    (shard !== undefined && event !== 'leader_needed') || !EVENTS[event].replaces;
+  if (!isBasisWritten || noted.some(isVague)) return null;
   const isAnyGone =
     [...basis.brokers.keys()].some((id) => !brokers.has(id)) ||
     [...basis.resources.keys()].some((key) => !resources.has(key));

@@ -10,7 +10,7 @@ export { levelsOf, measureLevels } from './report/levels.ts';
 export { Pools } from './report/pools.ts';
 export { ShardTally } from './report/tally.ts';
 export { finish, mapInSteps, type Steps } from './steps.ts';
-export { PLACED, reasons, type Reasons } from './report/reasons.ts';
+export { explainPromotion, PLACED, reasons, type Reasons } from './report/reasons.ts';
 export {
   SHARE_ROLES,
   ShareTable,
@@ -21,4 +21,3 @@ export {
 export { shares, type Shares } from './input/shares.ts';
 export type { ShardAim } from './report/aims.ts';
 export { estimateZoneTrade } from './report/zone-trade.ts';
-export { withPulses } from './pulse.ts';

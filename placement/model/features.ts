@@ -209,6 +209,10 @@ export const FEATURES = {
     since: 10,
     changes: 'no entry deletes a resource while one of its workers may have a lease',
   },
+  layoutAfterPromotion: {
+    since: 10,
+    changes: 'every promotion asks for a new layout, whatever its rule',
+  },
 } as const satisfies Record<string, FeatureRow>;
 
 export type Feature = keyof typeof FEATURES;

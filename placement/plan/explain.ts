@@ -1,4 +1,4 @@
-import { PLACED, reasons } from '../layout/index.ts';
+import { PLACED, reasons, type Reasons } from '../layout/index.ts';
 import {
   tooFewInSync,
   WAITS,
@@ -8,13 +8,13 @@ import {
   type Step,
   type WaitingRow,
 } from '../model/index.ts';
-import { holdOn, takeSteps } from '../planner.ts';
+import { followLayout } from '../follow.ts';
 import {
   advanceMovesInFlight,
   Cluster,
-  decideSettling,
   Pass,
   spreadSuspects,
+  startUrgentHandOvers,
   vacancies,
 } from '../walk/index.ts';
 import { keptReasons } from './kept-reasons.ts';
@@ -47,20 +47,15 @@ export function explainShard(
 ): Explanation | null {
   if (!cluster.hasShard(shard)) return null;
   const explainer = keptReasons(cluster, nowMs, reports);
-  const { queue, facts } = cluster;
   // Other shards take slots and capacity, so the pass decides their steps too. Nobody reads their reasons.
   const pass = new Pass(cluster, nowMs, reports);
   const vacant = vacancies(pass);
   advanceMovesInFlight(pass, vacant);
   spreadSuspects(pass, vacant);
-  const hold = holdOn(pass, facts.layout, decideSettling(cluster, facts.events, nowMs).isOutdated);
-  takeSteps(pass, {
-    queue,
-    hold,
-    newAims: [],
-    events: facts.events,
-    why: (entry) => (entry.row.shard === shard ? explainer.why({ ...entry, shard }) : PLACED),
-  });
+  startUrgentHandOvers(pass);
+  const why: Reasons['why'] = (move) => (move.shard === shard ? explainer.why(move) : PLACED);
+  const { queue, result } = followLayout(pass, { relieves: true, explainer: () => ({ why }) });
+  const { hold } = result;
   const moves = queue.movesOf(shard).map((entry) => describeMove(pass, entry, { hold, explainer }));
   const waiting = pass.waiting.get(shard);
   return {

@@ -14,8 +14,8 @@ import {
   type Step,
 } from '../model/index.ts';
 import type { Memo } from '../memo.ts';
-import { Planner, type Run } from '../planner.ts';
-import { runCurrent } from '../meanwhile/current-layout.ts';
+import type { Run } from '../follow.ts';
+import { Planner } from '../planner.ts';
 import { Cluster, obstacleTo, Pass, stopWait, type QueuedMove } from '../walk/index.ts';
 
 /**
@@ -55,7 +55,7 @@ export function planCluster(
 }
 
 /**
- * Like `plan`, with what the planner of the passes remembers of its last layout. While that is current and no
+ * Like `plan`, with what the cluster's planner remembers of its last layout. While that is current and no
  * event is pending, no layout is computed.
  */
 export function planKnowing(cluster: Cluster, nowMs: number, reports: Reports, memo: Memo | null): Plan {
@@ -66,9 +66,10 @@ export function planKnowing(cluster: Cluster, nowMs: number, reports: Reports, m
 }
 
 /** Like `plan`, for the current layout while the next one is computed. */
-export function standingPlan(snapshot: PlacementSnapshot, reports: Reports): Plan {
-  const pass = new Pass(new Cluster(snapshot), snapshot.nowMs, reports);
-  return describe(pass, runCurrent(pass), snapshot, measureLevels);
+export function standingPlan(cluster: Cluster, nowMs: number, reports: Reports): Plan {
+  const pass = new Pass(cluster, nowMs, reports);
+  const run = new Planner(cluster).walk(pass, { last: null });
+  return describe(pass, run, cluster.snapshotAt(nowMs), measureLevels);
 }
 
 function describe(
@@ -112,7 +113,11 @@ function describe(
 export function describeMove(
   pass: Pass,
   entry: QueuedMove,
-  { hold, explainer, isPreviewed = false }: { hold: Hold | null; explainer: Reasons; isPreviewed?: boolean },
+  {
+    hold,
+    explainer,
+    isPreviewed = false,
+  }: { hold: Hold | null; explainer: Pick<Reasons, 'why'>; isPreviewed?: boolean },
 ): PlannedMove {
   const stateOf = (): PlannedMove['state'] => {
     if (isInFlight(entry)) return 'in_flight';
@@ -150,14 +155,16 @@ function withBytesAfter(levels: Levels, moves: readonly QueuedMove[]): Levels {
   return { ...levels, bytesAfterMoves: Object.fromEntries(bytes) };
 }
 
-/** Adds counts to the explanation of each placement. The counts are those after all placements. */
+/** Adds counts to the explanation of each placement and promotion. The counts are those after all placements. */
 function withCounts(snapshot: PlacementSnapshot, steps: readonly Step[]): readonly Step[] {
+  const lacksCounts = ({ step, why }: Step): boolean =>
+    step === 'place' || (step === 'promote' && why.rule !== 'suspect');
+  if (!steps.some(lacksCounts)) return steps;
   const placed = steps.flatMap((step) =>
     step.step === 'place' ? writeStep(undefined, step, { maxGeneration: 0 }) : [],
   );
-  if (placed.length === 0) return steps;
   const explainer = reasons({ ...snapshot, assignments: snapshot.assignments.concat(placed) });
-  return steps.map((step) => (step.step === 'place' ? { ...step, why: explainer.why(step) } : step));
+  return steps.map((step) => (lacksCounts(step) ? { ...step, why: explainer.why(step) } : step));
 }
 
 function starts({ written }: Pass, { row, role, to, drops }: QueuedMove): boolean {

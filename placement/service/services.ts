@@ -28,3 +28,19 @@ export function servicesAmong<Row extends Labelled>(brokers: Iterable<Row>): Map
       if (services.get(resource)?.push(worker) === undefined) services.set(resource, [worker]);
   return services;
 }
+
+/** Returns the given resources, and those that share a worker with them, directly or through others. */
+export function withSharers(
+  resources: Iterable<string>,
+  workersOf: ReadonlyMap<string, readonly Broker[]>,
+): Set<string> {
+  const keys = new Set(resources);
+  const seen = new Set<Broker>();
+  // The loop also visits the keys that it adds.
+  for (const key of keys)
+    for (const worker of workersOf.get(key) ?? []) {
+      if (!seen.has(worker)) for (const other of resourcesOf(worker)) keys.add(other);
+      seen.add(worker);
+    }
+  return keys;
+}

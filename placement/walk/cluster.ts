@@ -3,6 +3,7 @@ import {
   compareShards,
   compareStrings,
   DEFAULT_POLICY,
+  hashText,
   hasOwnPace,
   isFailing,
   isServing,
@@ -30,6 +31,8 @@ const MOST_UPDATES = 2_000;
 export const ANY_OWNER = '';
 
 type Rows = Map<string, Assignment>;
+
+const hashes = new WeakMap<object, number>();
 
 /**
  * The rows of a cluster, indexed so that a pass reads only the shards that need something. The caller writes
@@ -113,6 +116,16 @@ export class Cluster {
       if ((left -= count) === 0) break;
     }
     return keys;
+  }
+
+  /**
+   * A checksum of the brokers and resources. Unlike `version`, it is the same in every copy of the cluster.
+   *
+   * @internal
+   */
+  get checksum(): number {
+    const rows = [...this.#brokers.values(), ...this.#resources.values()];
+    return rows.reduce((sum, row) => sum + hashRow(row), 0);
   }
 
   /** The rows with a move in flight, in shard order. */
@@ -298,6 +311,11 @@ export function shardsOf(resource: Resource): string[] {
 /** The leader of a shard once its move in flight has finished. */
 export function comingLeader(row: Assignment): string {
   return (row.move === null ? row : afterMove(row)).leader;
+}
+
+function hashRow(row: object): number {
+  if (!hashes.has(row)) hashes.set(row, hashText(JSON.stringify(row)));
+  return hashes.get(row)!;
 }
 
 function isStopping(broker: Broker | undefined): boolean {

@@ -15,17 +15,12 @@ export function handOverAll(pass: Pass, moves: Iterable<ServiceMove>): void {
     );
 }
 
-/**
- * Gives owners to the vacant shards that are suspected of crashing workers. Removes those shards from
- * `vacant`, and returns their number.
- */
-export function spreadSuspects(pass: Pass, vacant: Map<string, Assignment>): number {
-  const vacancies = vacant.size;
+/** Gives owners to the vacant shards that are suspected of crashing workers, and removes those shards from `vacant`. */
+export function spreadSuspects(pass: Pass, vacant: Map<string, Assignment>): void {
   for (const { row, to, rule, detail } of suspectMoves(pass, vacant, (...choice) =>
     mayLead(pass, ...choice),
   )) {
     promote(pass, row, { to, keeps: [] }, byRule(rule, detail));
     vacant.delete(row.shard);
   }
-  return vacancies - vacant.size;
 }

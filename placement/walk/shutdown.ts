@@ -1,5 +1,6 @@
 import {
   compareStrings,
+  hasWorkerLabel,
   SHUTDOWN_HANDOVERS,
   splitShard,
   type AimRow,
@@ -11,6 +12,9 @@ import { byRule, type Pass } from './pass.ts';
 import { Successors } from '../service/index.ts';
 import { waitsForSaves } from './saves.ts';
 
+/** Workers divide their shards evenly by themselves. Brokers have few successors to choose from, so they follow a layout. */
+type Stopping = 'workers' | 'brokers';
+
 /**
  * Starts to hand over the leaderships of stopping brokers. Those processes end soon whatever the cluster
  * does. So no pause, approval or settle time delays these moves, and they do not count against
@@ -18,12 +22,12 @@ import { waitsForSaves } from './saves.ts';
  *
  * @param aims The aims of a layout that this pass has made.
  */
-export function handOverForShutdown(pass: Pass, aims: readonly AimRow[]): void {
+export function handOverForShutdown(pass: Pass, of: Stopping, aims: readonly AimRow[] = []): void {
   const { cluster } = pass;
   if (![...cluster.brokers.values()].some(({ shutdown }) => shutdown === 'stopping')) return;
   const aimedAt = new Map(aims.map(({ shard, leader }) => [shard, leader]));
   const successors = new Successors(pass);
-  for (const row of rowsInTurn(pass)) {
+  for (const row of rowsInTurn(pass, of)) {
     const { shard, leader: from } = row;
     const mayStart = (to: string): boolean =>
       cluster.hasOwnPace(shard)
@@ -58,11 +62,12 @@ export function handOverForShutdown(pass: Pass, aims: readonly AimRow[]): void {
  * that the worker gets and sends few messages. Once the pass has started enough moves, the rows of further
  * workers are not read.
  */
-function* rowsInTurn(pass: Pass): Generator<Assignment> {
+function* rowsInTurn(pass: Pass, of: Stopping): Generator<Assignment> {
   const { cluster, written } = pass;
   const mayStart = ({ shard, leader, state }: Assignment): boolean =>
     state === 'active' && !written.has(shard) && pass.isHeard(leader);
   for (const [owner, rows] of [...cluster.ofStopping].sort(([a], [b]) => compareStrings(a, b))) {
+    if (hasWorkerLabel(cluster.brokers.get(owner)?.labels) !== (of === 'workers')) continue;
     if (owner !== ANY_OWNER && pass.ephemeralSlots.isSpent) return;
     yield* [...rows.values()]
       .filter(mayStart)

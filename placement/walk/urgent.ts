@@ -1,5 +1,5 @@
 // The parts of a pass that need no layout.
-import type { AimRow, Assignment } from '../model/index.ts';
+import type { Assignment } from '../model/index.ts';
 import { failingMoves, movesOffFailingWorkers, spareMoves, trialMoves } from '../service/index.ts';
 import { advanceMove } from './moves.ts';
 import type { Pass } from './pass.ts';
@@ -15,10 +15,10 @@ export function advanceMovesInFlight(pass: Pass, vacant: ReadonlyMap<string, Ass
   }
 }
 
-/** Starts the hand-overs that no pause, approval or settle time may delay, the most urgent first. */
-export function startUrgentHandOvers(pass: Pass, newAims: readonly AimRow[]): void {
+/** Starts the hand-overs of services that no pause, approval or layout may delay, the most urgent first. */
+export function startUrgentHandOvers(pass: Pass): void {
   handOverAll(pass, trialMoves(pass));
-  handOverForShutdown(pass, newAims);
+  handOverForShutdown(pass, 'workers');
   handOverAll(pass, failingMoves(pass));
   handOverAll(pass, movesOffFailingWorkers(pass));
   handOverAll(pass, spareMoves(pass));

@@ -1118,7 +1118,13 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     target: 'server',
     seeds: 10,
     only: 'slowLayouts',
-    edits: [{ file: 'placement/walk/interim.ts', find: 'startUrgentHandOvers(pass, []);', replace: '' }],
+    edits: [
+      {
+        file: 'placement/planner.ts',
+        find: 'startUrgentHandOvers(pass);',
+        replace: 'if (!isLayoutLate) startUrgentHandOvers(pass);',
+      },
+    ],
   },
   {
     name: 'late-steps-ignore-brokers',
@@ -1156,9 +1162,9 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     only: 'brokerCrashLoop',
     edits: [
       {
-        file: 'placement/planner.ts',
-        find: 'startMoves(pass, queue, hold,',
-        replace: 'if (!isPostponed) startMoves(pass, queue, hold,',
+        file: 'placement/follow.ts',
+        find: "awaited === undefined || awaited === 'postponed'",
+        replace: 'awaited === undefined',
       },
     ],
   },

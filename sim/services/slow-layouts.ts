@@ -21,9 +21,9 @@ export function playSlowLayouts(world: SimWorld, seed: number): Promise<void> {
 export function withLateLayouts(layoutMs: () => number): NonNullable<StreamSite['nodes']['planner']> {
   return (state, _feed, clock): PlannerHost => {
     const host = new InlinePlanner(state);
-    const plan = host.plan.bind(host);
-    host.plan = async (input) => {
-      const open = await plan(input);
+    const layOut = host.layOut.bind(host);
+    host.layOut = async (input) => {
+      const open = await layOut(input);
       if (open.summary.decided !== null) await sleep(clock, layoutMs());
       return open;
     };

@@ -1,5 +1,6 @@
 import {
   BY_HAND,
+  hasFeature,
   hasOwnPace,
   refusalOf,
   stepEvent,
@@ -76,9 +77,9 @@ function writeRow(state: ClusterState, row: PlacementRow, decision: Decision): R
   const written = current === undefined ? stepped : notingLapses(state, stepped, current);
   const next = byHand ? withAim(written, undefined) : written;
   state.noteEvent(stepEvent(current, next, row.step, byHand, state.brokers.get(next.leader)));
-  // Only a promotion made outside any layout asks for a new layout. One that is being made already allows for
-  // its own promotions.
-  if (row.rule === WITHOUT_LAYOUT) state.noteEvent({ event: 'leader_needed', shard });
+  // No layout knows of this leader. Before the feature, a layout could make promotions of its own.
+  const isPromoted = row.step === 'promote' && hasFeature(state, 'layoutAfterPromotion');
+  if (isPromoted || row.rule === WITHOUT_LAYOUT) state.noteEvent({ event: 'leader_needed', shard });
   const stored = {
     drained: current !== undefined && current.drained && keepsDrained(current, next),
     stagedIncarnation: stagedIncarnation(state, current, next),

@@ -64,7 +64,7 @@ export class Control {
   }
 
   get planningForMs(): number | null {
-    return this.#leaderTerm?.passes.planningForMs ?? null;
+    return this.#leaderTerm?.passes.layouts.planningForMs ?? null;
   }
 
   /**

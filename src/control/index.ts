@@ -2,9 +2,9 @@ export { Control } from './control.ts';
 export type { ControlLog, ControlOptions } from './options.ts';
 export type { LastPlan } from './passes/results.ts';
 export type { PassStats } from './passes/stats.ts';
-export type { PlanSummary } from './planner/plan-summary.ts';
-export { InlinePlanner, takeSnapshot, type OpenPlan, type PlannerHost } from './planner/host.ts';
-export type { PlanInput } from './planner/messages.ts';
+export { summarizePass, type PlanSummary } from './planner/plan-summary.ts';
+export { InlinePlanner, openPlan, takeSnapshot, type OpenPlan, type PlannerHost } from './planner/host.ts';
+export type { PassInput, PlanInput } from './planner/messages.ts';
 export {
   checkTimings,
   DEFAULT_BROKER_TIMINGS,

@@ -90,7 +90,7 @@ export class LeaderTerm {
       propose: async (command) => (await this.propose(command)).value,
       betweenOrders: node.betweenOrders?.bind(node),
     };
-    this.passes = new Passes({ ...writing, gate: () => this.outages.serveFirst });
+    this.passes = new Passes(writing, () => this.outages);
     this.reports = new TermReports(this, options, writing);
     this.outages = new Outages(this, options, writing);
     this.workers = new Containment(this, options);

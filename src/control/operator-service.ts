@@ -117,8 +117,8 @@ function concerns(leaderTerm: LeaderTerm, state: StateView, timings: BrokerTimin
   const { plan, layout } = leaderTerm.passes.results.last ?? {};
   const moves = plan?.hold === 'awaits_approval' ? plan.left.optional : 0;
   const {
-    results: { trouble },
-    planningForMs,
+    trouble,
+    layouts: { planningForMs },
   } = leaderTerm.passes;
   const admitsInMs = restoreWaitMs(leaderTerm.nowMs(), timings, state);
   const losing = leaderTerm.reports.shards.catchUps.losing(state, leaderTerm.nowMs());

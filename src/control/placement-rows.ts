@@ -58,23 +58,13 @@ export function writtenAt(entry: PlacementCommand, nowMs: number): PlacementComm
  */
 export const ROWS_PER_ENTRY = 100;
 
-/**
- * Yields the entries of a pass. The layout comes first, so that a next leader never finds steps without their
- * layout. A failover is the exception: its steps do not wait for thousands of aims, and its event stays in
- * the state until the layout follows.
- */
+/** Yields the entries of a plan. The layout comes first, so that a next leader never finds steps without their layout. */
 export async function* generateEntries(
   { summary: { decided }, aims, slices }: OpenPlan,
   state: StateView,
 ): AsyncGenerator<PlanEntry, void> {
-  const steps = generateStepEntries(slices, state);
-  if (decided === null) return yield* steps;
-  const isFailover = decided.header.because.some(({ event }) => event === 'broker_down');
-  // If the pass also places new shards, the layout must come first even in a failover. Written afterwards, it
-  // would remove the aims that come with those shards.
-  const shards = [...state.resources.values()].reduce((sum, resource) => sum + resource.shards, 0);
-  const parts = [generateLayoutEntries(decided, aims), steps];
-  for (const part of isFailover && shards === state.assignments.size ? parts.reverse() : parts) yield* part;
+  if (decided !== null) yield* generateLayoutEntries(decided, aims);
+  yield* generateStepEntries(slices, state);
 }
 
 /**

@@ -9,9 +9,8 @@ import type { PlanSummary } from './planner/plan-summary.ts';
 export function reportStatus(leaderTerm: LeaderTerm, state: StateView): PlacementStatus {
   const {
     results: { last, isCurrent },
-    planningForMs,
+    layouts: { planningForMs, postponement: postponed },
   } = leaderTerm.passes;
-  const postponed = leaderTerm.outages.serveFirst.postponement;
   const movesInFlight = state.moving.size;
   const isQuiet = last !== null && isCurrent && wantsNothing(last.plan);
   let shards = 0;

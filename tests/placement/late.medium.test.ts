@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Planner, simulate, type ClusterFile, type Phase } from '../../placement/index.ts';
-import { failover } from '../../placement/failover.ts';
+import { failover, LeaderCounts } from '../../placement/walk/index.ts';
 import { scaled } from '../support/scale.ts';
 import { randomCluster } from './support/random-cluster.ts';
 import { assignment, broker, brokers, clusterOf, NO_REPORTS, resource, snapshot } from './support/rows.ts';
@@ -72,7 +72,11 @@ describe('a broker that is late to confirm', () => {
   it('is promoted after a draining broker, with and without a layout', () => {
     const rows = [broker('b1'), broker('b2', DOWN), broker('b3', DRAINING)];
     const file = { ...stream(3, ['b2', 'b1', 'b3']), brokers: rows };
-    const without = failover(snapshot(file), { ...NO_REPORTS, late: new Set(['b1']) });
+    const without = failover(
+      snapshot(file),
+      { ...NO_REPORTS, late: new Set(['b1']) },
+      new LeaderCounts(),
+    ).steps;
     for (const steps of [withLate(file).steps, without])
       expect(steps.filter(({ step }) => step === 'promote').map(({ to }) => to)).toEqual(
         Array(12).fill('b3'),

@@ -4,7 +4,7 @@ import { layout, type ComputedLayout } from '../../placement/layout/index.ts';
 import type { ShardAim } from '../../placement/layout/index.ts';
 import { namedObjective } from '../../placement/model/index.ts';
 import type { Aim, Cause, DecidedLayout } from '../../placement/model/index.ts';
-import { advanceMove } from '../../placement/walk/index.ts';
+import { advanceMove } from '../../placement/walk/moves.ts';
 import { layoutHeader, replicated, staged } from '../support/rows.ts';
 import { NO_REPORTS } from './support/rows.ts';
 import {

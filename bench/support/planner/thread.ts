@@ -52,12 +52,13 @@ export async function measureStops(layout: Layout, match: RegExp): Promise<void>
     const endOfWatch = watchLoop();
     await state.become(snapshot);
     const began = performance.now();
-    const { slices, aims } = await planner.plan(() => ({ nowMs: NOW_MS, reports: NO_REPORTS }));
+    const { slices, aims, close } = await planner.layOut(() => ({ nowMs: NOW_MS, reports: NO_REPORTS }));
     for await (const _slice of aims) await turn();
     for await (const steps of slices) {
       write(steps);
       await turn();
     }
+    close?.();
     const { longestMs, p99Ms } = endOfWatch();
     const row: StopRow = {
       kind: 'stop',

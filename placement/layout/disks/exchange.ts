@@ -3,7 +3,6 @@
 // Example: the layout copies a shard of 1 GB from b1 to b3. The first move takes that back. The second moves
 // another of b1's shards to b3, ideally a shard that halves the difference between the two disks.
 import { NONE } from '../input/sets.ts';
-import { pulse } from '../pulse.ts';
 import type { Disks } from './disks.ts';
 
 /**
@@ -49,7 +48,6 @@ export class Exchanger {
   exchange(position: number, to: number, offers: Offers): number {
     const disks = this.#disks;
     if (!disks.mayMove(position, to)) return 0;
-    pulse();
     const from = disks.copies.broker[position]!;
     const { zoneViolations, zonesLost } = disks.change;
     const first = this.#first;

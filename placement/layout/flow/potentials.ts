@@ -1,5 +1,4 @@
 import { NONE } from '../input/sets.ts';
-import { pulse } from '../pulse.ts';
 import { Bounds, PotentialTable } from './bounds.ts';
 import type { Network } from './network.ts';
 import { Offers } from './offers.ts';
@@ -190,7 +189,6 @@ export class Potentials {
 
   /** Runs Bellman-Ford on the cells of one resource. Returns the brokers whose potential fell. */
   #relaxResource(r: number): number[] {
-    pulse();
     const network = this.#network;
     network.open(r);
     const { width } = network;

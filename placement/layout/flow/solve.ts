@@ -1,5 +1,4 @@
 import { NONE } from '../input/sets.ts';
-import { pulse } from '../pulse.ts';
 import { deal } from './deal.ts';
 import { Network } from './network.ts';
 import { Paths } from './paths.ts';
@@ -182,7 +181,6 @@ class Balancer {
     let moved = 0;
     give.fill(this.#brokers.filter((b) => this.#mayMove(b, take.queue[0]!)));
     while (give.queue.length > 0) {
-      pulse();
       const giver = give.queue[0]!;
       if (!this.#mayMove(giver, take.queue[0]!)) break;
       const taker = this.#isHopeful(giver) ? find(giver) : NONE;

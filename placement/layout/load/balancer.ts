@@ -2,7 +2,6 @@
 // go on with the rest. `stage.ts` explains the loop with an example.
 import { NONE } from '../input/sets.ts';
 import { compareObjectives } from '../rules/objective.ts';
-import { pulse } from '../pulse.ts';
 import { Chains } from './chains.ts';
 import { Group } from './group.ts';
 import { MIN_GAIN, type Leaderships } from './leaderships.ts';
@@ -96,7 +95,6 @@ export class LoadBalancer {
     const group = new Group(state, this.#members);
     let hasMoved = false;
     while (state.hasBudget) {
-      pulse();
       const ratio = hasMoved ? this.#aim : trigger;
       const b = group.busiestAbove(ratio);
       if (b === NONE) break;

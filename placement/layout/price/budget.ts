@@ -10,7 +10,6 @@ import type { Draft } from '../rules/draft.ts';
 import { leadersAmong } from '../rules/hand-overs.ts';
 import { compareObjectives, copyParts, countNewCopies } from '../rules/objective.ts';
 import type { Targets } from '../rules/targets.ts';
-import { pulse } from '../pulse.ts';
 import { withoutOptional, type CopyMove } from './optional.ts';
 
 /**
@@ -120,7 +119,6 @@ class Spender {
   spend(moves: readonly CopyMove[]): void {
     let left = moves;
     for (;;) {
-      pulse();
       left = left.filter((move) => this.#isAffordable(move));
       const ranked = left
         .filter((move) => this.#hasRoom(move))

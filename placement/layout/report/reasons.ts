@@ -1,5 +1,6 @@
 import {
   hasWorkerLabel,
+  isLive,
   type MoveRole,
   type PlacementSnapshot,
   type Reason,
@@ -161,10 +162,7 @@ export class Reasons {
     if (isPlannedHandOver && rank[to]! < rank[from]!)
       return rank[from]! < RANK.damped ? 'leader_zone' : 'leads_nothing';
     if (reason === 'new') return 'resource_share';
-    if (reason === 'failover') {
-      if (this.#cluster.brokers.isDraining(to)) return 'draining_last_choice';
-      return rank[to]! < RANK.damped ? 'in_sync_copy' : 'last_choice';
-    }
+    if (reason === 'failover') return promotionRule(this.#cluster.pool(s), to);
     if (reason !== 'balance' && reason !== 'level') return reason;
     if (isResourceUneven) return role === 'leader' ? 'resource' : 'copies';
     if (this.#relieves(s, move)) return 'size';
@@ -339,4 +337,16 @@ function findNearestRivals(
     if (nearest.length === MOST_REJECTED) ({ rank: worstRank, over: worstOver } = nearest.at(-1)!);
   }
   return nearest;
+}
+
+/** Explains a promotion by its rule alone, which needs no counts of the cluster. */
+export function explainPromotion(pool: BrokerTable, to: number): Why {
+  const rule = promotionRule(pool, to);
+  const detail = `${RULES[rule]}; of those that may take over, ${pool.id(to)} spreads the leaders best`;
+  return { rule, detail, rejected: [], runnerUp: null };
+}
+
+function promotionRule({ rows, rank }: BrokerTable, to: number): Rule {
+  if (!isLive(rows[to])) return 'draining_last_choice';
+  return rank[to]! < RANK.damped ? 'in_sync_copy' : 'last_choice';
 }

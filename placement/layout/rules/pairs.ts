@@ -7,7 +7,6 @@ import { scoreOf } from '../../model/index.ts';
 import type { LayoutInput } from '../input/input.ts';
 import type { Places } from '../input/sets.ts';
 import { withOtherCopies, type Stage } from '../stage.ts';
-import { pulse } from '../pulse.ts';
 import { touchedShards } from './classes.ts';
 import { Exchanges } from './exchanges.ts';
 import { Holdings } from './holdings.ts';
@@ -98,7 +97,6 @@ export const evenPairs: Stage = (cluster, targets, given) => {
     const all = new Holdings(draft, draft.freeShards);
     const moving = new Holdings(draft, copied);
     for (const s of copied.filter((each) => scoreOf(each, round) % copied.length < MOST.shardsPerRound)) {
-      pulse();
       for (let position = copies.first[s]!; position < copies.end[s]!; position++) {
         const a = copies.broker[position]!;
         if (a === leader[s] || today.has(s, a)) continue;

@@ -1,146 +1,156 @@
-import { failoverBy, LeaderCounts } from '../../../placement/meanwhile/index.ts';
+import { failover, FAILOVER_SLICE, LeaderCounts } from '../../../placement/walk/index.ts';
 import { isServing, splitShard, type Step } from '../../../placement/model/index.ts';
-import type { AssignmentRow, StateView } from '../../state/index.ts';
-import { inSlices, nextTurn } from '../../platform/slices.ts';
-import { isDurable, isVacant, type UnservedShards } from './unserved-shards.ts';
-import { LAYOUT_PATIENCE_MS } from '../passes/interim-passes.ts';
+import { inShardOrder, type AssignmentRow } from '../../state/index.ts';
+import { ResettableTimer } from '../../platform/resettable-timer.ts';
+import { inSlices, nextTurn, stepsInSlices } from '../../platform/slices.ts';
+import { unawaited } from '../../platform/unawaited.ts';
+import type { UnservedShards } from './unserved-shards.ts';
 import type { PassesOptions } from '../passes/runner.ts';
 import { Premises } from '../passes/premises.ts';
 import { writeEntries } from '../passes/write.ts';
-import { generateStepEntries, ROWS_PER_ENTRY, type PlacementCommand } from '../placement-rows.ts';
+import { generateStepEntries, type PlacementCommand } from '../placement-rows.ts';
 import { factsOf } from '../planner/host.ts';
 
-/** The layout of a cluster with more shards takes longer than a failover may. */
-const LARGE_SHARDS = 5_000;
-/** How many shards of a large cluster are decided at once. */
-const SHARDS_PER_SLICE = 500;
 /** How many rows are counted before other work gets a turn. */
 const COUNTS_PER_SLICE = 10_000;
+/** The passes end a fence. If one lasts this long, ms, they may have failed, and so it is ended here. */
+const FENCE_PATIENCE_MS = 2_000;
 
-export function isLarge({ assignments }: StateView): boolean {
-  return assignments.size > LARGE_SHARDS;
-}
-
-/**
- * Only durable shards need this shortcut. The layout of a service is quick in any cluster, and a pass ends a
- * hand-over without a layout.
- */
-function patienceFor({ shard, leader, state: rowState }: AssignmentRow, state: StateView): number {
-  const isHandedOver = rowState === 'draining' && isServing(state.brokers.get(leader));
-  return isLarge(state) && isDurable(state, shard) && !isHandedOver ? 0 : LAYOUT_PATIENCE_MS;
-}
+type Options = Omit<PassesOptions, 'host'>;
 
 /**
- * Gives shards a leader without a layout. In a small cluster the planner has the first turn, because a layout chooses
- * better, and this class ends only the outages that the planner leaves for too long. A large cluster is served first, and
- * balanced afterwards. This class runs on the main thread, in slices, and does not depend on the planner's thread.
+ * Gives a durable shard another leader as soon as its old one may be replaced, by the rule of `placement/walk/failover.ts`.
+ * It runs on the main thread, in slices, and depends on neither the passes nor the layouts.
  */
 export class Failover {
-  readonly #options: Omit<PassesOptions, 'host'>;
+  readonly #options: Options;
   readonly #unserved: UnservedShards;
+  readonly #unconfirmed: () => Iterable<string>;
+  readonly #timer: ResettableTimer;
+  #isOpen = false;
+  #isWoken = false;
   #round: Promise<void> | null = null;
-  /**
-   * The count of leaders on each broker of a large cluster. It is kept for as long as each round of
-   * failovers promotes a shard.
-   */
+  /** When the next round may begin, on this node's clock, ms. */
+  #notBeforeMs = 0;
+  /** When the first lease ends for which this round has left a shard waiting, cluster time in ms. */
+  #deadlineMs = Infinity;
+  /** The leaders of the cluster. Counting them reads every row, so they are kept for as long as each round promotes a shard. */
   #leaders: LeaderCounts | null = null;
-  /** The facts on which the slice of failovers that is being written was decided. */
+  /** The facts on which the slice that is being written was decided. */
   #premises: Premises;
-  #closed = false;
 
-  constructor(options: Omit<PassesOptions, 'host'>, unserved: UnservedShards) {
+  /** @param unconfirmed - returns the shards whose leader has not confirmed in time */
+  constructor(options: Options, unserved: UnservedShards, unconfirmed: () => Iterable<string>) {
     this.#options = options;
     this.#unserved = unserved;
+    this.#unconfirmed = unconfirmed;
+    this.#timer = new ResettableTimer(options.clock);
     this.#premises = new Premises(options.state);
   }
 
+  start(): void {
+    this.#isOpen = true;
+    this.wake();
+  }
+
   close(): void {
-    this.#closed = true;
+    this.#isOpen = false;
+    this.#timer.clear();
   }
 
-  /**
-   * Writes the steps that are overdue. It never rejects, because the next tick tries again.
-   *
-   * @param unconfirmed - the shards whose leader has not confirmed in time
-   */
-  tick(unconfirmed: ReadonlyMap<string, unknown>): Promise<void> {
-    return (this.#round ??= this.#run(unconfirmed).finally(() => (this.#round = null)));
+  /** Asks for another round. Call it when something has changed that a failover may be waiting for. */
+  wake(): void {
+    if (this.#isWoken || !this.#isOpen) return;
+    this.#isWoken = true;
+    if (this.#round === null) this.#arm();
   }
 
-  async #run(unconfirmed: ReadonlyMap<string, unknown>): Promise<void> {
-    const { state, log } = this.#options;
-    let hasPromoted = false;
+  /** Resolves once the round that runs, or else a new one, has ended. It never rejects. */
+  finishRound(): Promise<void> {
+    return (this.#round ??= this.#run().finally(() => {
+      this.#round = null;
+      this.#arm();
+    }));
+  }
+
+  #arm(): void {
+    const { clock, nowMs } = this.#options;
+    const inMs = Math.max(this.#isWoken ? 0 : this.#deadlineMs - nowMs(), this.#notBeforeMs - clock.now(), 0);
+    if (this.#isOpen && inMs < Infinity) this.#timer.set(() => unawaited(this.finishRound()), inMs);
+  }
+
+  async #run(): Promise<void> {
+    const { clock, state, log } = this.#options;
+    const beganAtMs = clock.now();
+    this.#timer.clear();
+    this.#isWoken = false;
+    this.#deadlineMs = Infinity;
     try {
-      await this.#unserved.scan();
-      const shards = new Set([...this.#unserved.vacant().map(({ shard }) => shard), ...unconfirmed.keys()]);
-      if (shards.size > 0) {
-        const entries = this.#entries([...shards], unconfirmed);
-        const premises: Pick<Premises, 'holding'> = { holding: (rows) => this.#premises.holding(rows) };
-        const totals = await writeEntries(entries, premises, this.#options, () => this.#closed);
-        hasPromoted = totals.accepted > 0;
-        if (isLarge(state) && hasPromoted) log.info(totals, 'shards got their leaders before a layout');
-        else if (totals.accepted + totals.refused > 0)
-          log.warn(totals, 'the planner is late: shards got their leaders without it');
-      }
+      const premises: Pick<Premises, 'holding'> = { holding: (rows) => this.#premises.holding(rows) };
+      const rows = await this.#listOpen();
+      const totals = await writeEntries(this.#entries(rows), premises, this.#options, () => !this.#isOpen);
+      if (totals.accepted > 0) return log.info(totals, 'failover written');
+      // Shards may wait for seconds, so rounds without a promotion leave half of the thread to other work.
+      this.#notBeforeMs = clock.now() + (clock.now() - beganAtMs);
     } catch (error) {
-      if (!this.#closed) log.warn({ error: String(error) }, 'a failover failed and will be retried');
+      this.#notBeforeMs = clock.now() + state.policy.passIntervalMs;
+      if (this.#isOpen) log.warn({ error: String(error) }, 'a failover failed and will be retried');
     }
-    if (!hasPromoted) this.#leaders = null;
+    this.#leaders = null;
+  }
+
+  /** Returns the rows that may need a failover, in the order in which `simulate` decides them too. */
+  async #listOpen(): Promise<AssignmentRow[]> {
+    const { state, clock, nowMs } = this.#options;
+    await this.#unserved.scan();
+    const fencedByMs = nowMs() - FENCE_PATIENCE_MS;
+    const rows = new Set<AssignmentRow>();
+    for (const { shard, sinceMs } of this.#unserved.vacant()) {
+      const row = state.assignments.get(shard);
+      const isHandedOver = row?.state === 'draining' && isServing(state.brokers.get(row.leader));
+      if (row !== undefined && (!isHandedOver || sinceMs <= fencedByMs)) rows.add(row);
+    }
+    for (const shard of this.#unconfirmed()) rows.add(state.assignments.get(shard)!);
+    return stepsInSlices(inShardOrder([...rows]), clock);
   }
 
   /** Decides each slice when the log is ready for it. */
-  async *#entries(
-    shards: readonly string[],
-    unconfirmed: ReadonlyMap<string, unknown>,
-  ): AsyncGenerator<PlacementCommand, void> {
+  async *#entries(rows: readonly AssignmentRow[]): AsyncGenerator<PlacementCommand, void> {
     const { state, clock } = this.#options;
-    const size = isLarge(state) ? SHARDS_PER_SLICE : ROWS_PER_ENTRY;
-    for (let at = 0; at < shards.length && !this.#closed; at += size) {
+    for (let at = 0; at < rows.length && this.#isOpen; at += FAILOVER_SLICE) {
       if (at > 0) await nextTurn(clock);
-      const slice = shards.slice(at, at + size);
-      if (isLarge(state) && this.#leaders === null) {
-        // The count reads every row, so it is made only if a shard can be promoted.
-        if (this.#overdueSteps(slice, unconfirmed).length === 0) continue;
+      const slice = rows.slice(at, at + FAILOVER_SLICE);
+      if (this.#leaders === null) {
+        if (this.#decide(slice, new LeaderCounts()).length === 0) continue;
         const leaders = new LeaderCounts();
         await inSlices(state.assignments.list(), clock, (row) => leaders.add(row), COUNTS_PER_SLICE);
         this.#leaders = leaders;
       }
-      yield* generateStepEntries([this.#overdueSteps(slice, unconfirmed)], state, size);
+      yield* generateStepEntries([this.#decide(slice, this.#leaders)], state, FAILOVER_SLICE);
     }
   }
 
-  #overdueSteps(shards: readonly string[], unconfirmed: ReadonlyMap<string, unknown>): Step[] {
-    const { state } = this.#options;
-    const nowMs = this.#options.nowMs();
-    const open = shards.flatMap((shard) => {
-      const outage = this.#unserved.get(shard);
-      const row = state.assignments.get(shard);
-      if (row === undefined || outage?.epoch !== row.epoch || (outage.failoverAtMs ?? nowMs) > nowMs)
-        return [];
-      return isVacant(state, row) || unconfirmed.has(shard) ? [{ outage, row }] : [];
-    });
-    if (open.length === 0) return [];
-    this.#premises = new Premises(state);
-    const steps = new Map(this.#decide(open.map(({ row }) => row)).map((step) => [step.shard, step]));
-    return open.flatMap(({ outage, row }) => {
-      const step = steps.get(outage.shard);
-      if (step === undefined) return [];
-      outage.failoverAtMs ??= nowMs + patienceFor(row, state);
-      return outage.failoverAtMs <= nowMs ? [step] : [];
-    });
-  }
-
-  #decide(assignments: readonly AssignmentRow[]): readonly Step[] {
+  #decide(slice: readonly AssignmentRow[], leaders: LeaderCounts): readonly Step[] {
     const { state, reports } = this.#options;
     const nowMs = this.#options.nowMs();
+    // A row that has a new epoch by now has got its leader in another way.
+    const assignments = slice.flatMap(({ shard, epoch }) => {
+      const row = state.assignments.get(shard);
+      return row?.epoch === epoch ? [row] : [];
+    });
     const shards = assignments.map(({ shard }) => shard);
     const keys = new Set(shards.map((shard) => splitShard(shard).resource));
     const resources = [...keys].flatMap((key) => state.resources.get(key) ?? []);
-    const brokers = [...state.brokers.values()];
-    return failoverBy(
-      { ...factsOf(state), nowMs, brokers, resources, assignments },
-      reports(nowMs, shards),
-      this.#leaders,
-    );
+    const snapshot = {
+      ...factsOf(state),
+      nowMs,
+      brokers: [...state.brokers.values()],
+      resources,
+      assignments,
+    };
+    const { steps, nextDeadlineMs } = failover(snapshot, reports(nowMs, shards), leaders);
+    this.#premises = new Premises(state);
+    this.#deadlineMs = Math.min(this.#deadlineMs, nextDeadlineMs ?? Infinity);
+    return steps;
   }
 }

@@ -7,7 +7,8 @@ import type { PassesOptions } from '../passes/runner.ts';
 import type { TermReports } from '../reports/term-reports.ts';
 import { Backlog } from './backlog.ts';
 import { CrashWaits } from './crash-waits.ts';
-import { Failover, isLarge } from './failover.ts';
+import { Failover } from './failover.ts';
+import { isLarge } from './large.ts';
 import { LostConnections } from './lost-connections.ts';
 import { Returns } from './returns.ts';
 import { ServeFirst } from './serve-first.ts';
@@ -21,8 +22,6 @@ const MOST_BACKLOG_MS = 60_000;
 interface Term {
   readonly leases: Leases;
   readonly reports: TermReports;
-  readonly passes: { wake(): void };
-  readonly isOver: boolean;
   nowMs(): number;
   declare(
     broker: string,
@@ -58,18 +57,8 @@ export class Outages {
     this.unserved = new UnservedShards(state, clock, () => term.nowMs());
     this.backlog = new Backlog(() => term.nowMs());
     this.unresponsive = new Unresponsive(state, liveness, term.reports.shards, timings);
-    this.failover = new Failover(writing, this.unserved);
-    const { unserved, failover } = this;
-    this.serveFirst = new ServeFirst({
-      state,
-      clock,
-      liveness,
-      unserved,
-      failover,
-      nowMs: () => term.nowMs(),
-      isOver: () => term.isOver,
-      wakePasses: () => term.passes.wake(),
-    });
+    this.failover = new Failover(writing, this.unserved, () => this.overdue().keys());
+    this.serveFirst = new ServeFirst({ state, liveness, unserved: this.unserved, nowMs: () => term.nowMs() });
     this.#crashWaits = new CrashWaits(state, timings.expiryMs);
     this.witnesses = new Witnesses({
       state,
@@ -98,7 +87,7 @@ export class Outages {
   }
 
   /**
-   * Returns the shards whose leader has not confirmed in time. The next pass gives them another leader. That time
+   * Returns the shards whose leader has not confirmed in time. The next failover gives them another leader. That time
    * starts again after a backlog of the nodes.
    */
   overdue(): Map<string, Served> {
@@ -150,7 +139,6 @@ export class Outages {
   }
 
   close(): void {
-    this.failover.close();
     this.lostConnections.close();
     this.witnesses.close();
   }

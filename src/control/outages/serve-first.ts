@@ -1,14 +1,8 @@
 import { hasWorkerLabel, isServing, lostAtMs, type Cause } from '../../../placement/model/index.ts';
 import type { Postponement } from '../../node/index.ts';
-import type { Clock } from '../../platform/clock.ts';
-import { unawaited } from '../../platform/unawaited.ts';
-import { sleep } from '../../platform/waits.ts';
 import type { BrokerRow, StateView } from '../../state/index.ts';
 import type { Liveness } from '../leases/liveness.ts';
-import type { LayoutGate } from '../passes/runner.ts';
-import type { PlanInput } from '../planner/messages.ts';
-import type { PlanSummary } from '../planner/plan-summary.ts';
-import { isLarge, type Failover } from './failover.ts';
+import { isLarge } from './large.ts';
 import type { UnservedShards } from './unserved-shards.ts';
 
 /** The longest time for which a layout is postponed, ms. */
@@ -20,7 +14,6 @@ const STILL_MS = 1_000;
  * always leave a few shards opening.
  */
 const MANY_SHARDS = 100;
-const LOOK_EVERY_MS = 50;
 /** The most unheard brokers that a postponement names. */
 const MOST_NAMED = 5;
 
@@ -47,14 +40,10 @@ const PROMPT_EVENTS: ReadonlySet<Cause['event']> = new Set([
 
 interface Parts {
   readonly state: StateView;
-  readonly clock: Clock;
   readonly liveness: Liveness;
   readonly unserved: UnservedShards;
-  readonly failover: Failover;
   /** Cluster time, whole ms. */
   readonly nowMs: () => number;
-  readonly isOver: () => boolean;
-  readonly wakePasses: () => void;
 }
 
 /**
@@ -64,19 +53,17 @@ interface Parts {
  * Only the layout waits: passes go on with the moves of the current one. It waits for 30 s at most, because a broker in
  * a crash loop looks like an outage that never ends. It does not wait if it answers an operator's order or starts a repair.
  */
-export class ServeFirst implements LayoutGate {
+export class ServeFirst {
   readonly #parts: Parts;
   /** When the next layout was first postponed, cluster time in ms, or `null` if no layout is waiting. */
   #sinceMs: number | null = null;
-  #isPostponed = false;
-  #isPromoting = false;
 
   constructor(parts: Parts) {
     this.#parts = parts;
   }
 
-  get postponement(): Postponement | null {
-    if (!this.#isPostponed) return null;
+  /** Says what a postponed layout waits for. */
+  describe(): Postponement {
     const { liveness, unserved } = this.#parts;
     return {
       unservedShards: unserved.recovery.shards,
@@ -85,37 +72,16 @@ export class ServeFirst implements LayoutGate {
     };
   }
 
-  postponesLayout(): boolean {
-    return this.#isRecovering() && this.#mayWait();
+  /** Whether a layout that is needed has to wait. The time counts from the first such answer. */
+  postpones(): boolean {
+    const waits = this.#isRecovering() && this.#mayWait();
+    if (waits) this.#sinceMs ??= this.#parts.nowMs();
+    return waits;
   }
 
-  noteInput({ postponesLayout }: PlanInput): void {
-    this.#isPostponed &&= postponesLayout === true;
-    if (this.#isRecovering()) this.#beginPromoting();
-  }
-
-  notePlan({ isPostponed, pending }: PlanSummary): void {
-    this.#isPostponed = isPostponed === true;
-    if (pending === null) this.#sinceMs = null;
-    if (!this.#isPostponed) return;
-    this.#sinceMs ??= this.#parts.nowMs();
-    this.#beginPromoting();
-  }
-
-  #beginPromoting(): void {
-    if (!this.#isPromoting) unawaited(this.#promote());
-  }
-
-  /** Promotes without delay while the cluster recovers, and asks for a pass as soon as the layout may wait no longer. */
-  async #promote(): Promise<void> {
-    const { clock, failover, isOver, wakePasses } = this.#parts;
-    this.#isPromoting = true;
-    while (this.#isPromoting) {
-      await failover.tick(new Map());
-      await sleep(clock, LOOK_EVERY_MS);
-      this.#isPromoting = !isOver() && this.#isRecovering();
-      if (this.#isPostponed && !(this.#isPromoting && this.#mayWait())) wakePasses();
-    }
+  /** Call it when no event waits for a layout any more. */
+  noteAnswered(): void {
+    this.#sinceMs = null;
   }
 
   #isRecovering(): boolean {

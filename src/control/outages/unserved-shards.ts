@@ -37,8 +37,6 @@ export interface Unserved {
    * cause changes.
    */
   readonly isOpening: boolean;
-  /** When a failover stops waiting for the planner, or `null` while no failover is possible. */
-  failoverAtMs: number | null;
 }
 
 /**
@@ -116,13 +114,10 @@ export class UnservedShards {
     if (!isAsked || (known?.epoch !== epoch && !restarted)) this.#askedAtMs.delete(shard);
     if (isAsked && !this.#askedAtMs.has(shard)) this.#askedAtMs.set(shard, nowMs);
     const same = known?.cause === cause ? known : undefined;
-    // Each restart of a leader opens a new epoch, but counts as the same outage.
-    const isSameOutage = same?.epoch === epoch || (same?.leader === leader && isAsked);
-    const failoverAtMs = (isSameOutage ? same?.failoverAtMs : null) ?? null;
     const isOpening = state !== 'active' && cause !== 'parked';
     // The wait keeps its start, so that an owner that crashes again and again gets no more time to confirm.
     const sinceMs = (isOpening && known?.isOpening === true ? known : same)?.sinceMs ?? nowMs;
-    const entry = { shard, leader, epoch, cause, sinceMs, isOpening, failoverAtMs };
+    const entry = { shard, leader, epoch, cause, sinceMs, isOpening };
     if (sinceMs !== known?.sinceMs) this.#all.delete(shard);
     this.#all.set(shard, entry);
     if (isVacant(this.#state, row)) this.#vacant.set(shard, entry);

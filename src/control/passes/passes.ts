@@ -1,52 +1,60 @@
+import type { Concerns } from '../../node/index.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { unawaited } from '../../platform/unawaited.ts';
+import type { Outages } from '../outages/outages.ts';
+import { withFindings } from '../planner/plan-summary.ts';
 import type { PlannerAnswers, PlannerSubjects } from '../planner/questions.ts';
-import { patienceMs } from './interim-passes.ts';
+import { Layouts } from './layouts.ts';
 import { PlanReads } from './plan-reads.ts';
 import { PassResults } from './results.ts';
-import { PassRunner, type PassesOptions, type PassOutcome } from './runner.ts';
+import { PlanRunner, type Outcome, type PassesOptions } from './runner.ts';
+import { Trouble } from './trouble.ts';
 
 /**
- * Decides when a placement pass runs. Passes run one at a time, and the next one starts when the state has changed or
- * a deadline of the last plan has come. `PassRunner` does the work of a pass.
+ * Runs the placement passes, one at a time. The next one starts when the state has changed or a deadline of the last plan has
+ * come. A pass computes no layout: it asks `Layouts` for one.
  */
 export class Passes {
   readonly results: PassResults;
   readonly reads: PlanReads;
+  readonly layouts: Layouts;
   readonly #options: PassesOptions;
-  readonly #runner: PassRunner;
+  readonly #outages: () => Outages;
+  readonly #runner: PlanRunner;
+  readonly #trouble: Trouble;
   readonly #timer: ResettableTimer;
   #phase: 'resting' | 'running' | 'closed' = 'resting';
-  #isDryRun = false;
   #hasChanged = true;
   #notBeforeMs = 0;
 
-  constructor(options: PassesOptions) {
+  constructor(options: PassesOptions, outages: () => Outages) {
+    const runner = (this.#runner = new PlanRunner(options));
+    const results = (this.results = new PassResults(options));
     this.#options = options;
+    this.#outages = outages;
     this.#timer = new ResettableTimer(options.clock);
-    this.results = new PassResults(options);
-    this.#runner = new PassRunner(options, this.results);
-    this.reads = new PlanReads(options, this.results, this.#runner);
+    this.#trouble = new Trouble(options.clock);
+    this.layouts = new Layouts(options, { runner, results, outages, onProgress: () => this.#askForPass() });
+    this.reads = new PlanReads(options, results, this.layouts, runner.input);
   }
 
-  /** See `LongLayout.planningForMs`. */
-  get planningForMs(): number | null {
-    return this.#runner.longLayout.planningForMs;
+  /** Why no pass or no layout is being written, or `undefined` if the planner works. */
+  get trouble(): Concerns['planner'] {
+    return this.#trouble.concern ?? this.layouts.trouble.concern;
   }
 
   /** Starts the passes. In a dry run, passes plan but write nothing. */
   start({ isDryRun = false } = {}): void {
-    this.#isDryRun = isDryRun;
+    this.#runner.isMuted = isDryRun;
+    if (!isDryRun) this.#outages().failover.start();
     this.#arm(0);
   }
 
-  /** Asks for another pass. Call it when something has changed that a step may be waiting for. */
+  /** Asks for another pass, and for a look at failovers. Call it when something has changed that a step may be waiting for. */
   wake(): void {
     this.results.noteChange();
-    this.#runner.noteChange();
-    if (this.#hasChanged) return;
-    this.#hasChanged = true;
-    if (this.#phase === 'resting') this.#arm(this.#delayMs());
+    this.#outages().failover.wake();
+    this.#askForPass();
   }
 
   /** Returns the answer to an operator's question, from the same input that a pass uses. */
@@ -57,8 +65,16 @@ export class Passes {
   close(): void {
     this.#phase = 'closed';
     this.#timer.clear();
-    this.#runner.close();
+    this.#runner.isMuted = true;
+    this.#outages().failover.close();
+    this.layouts.close();
     this.results.close();
+  }
+
+  #askForPass(): void {
+    if (this.#hasChanged) return;
+    this.#hasChanged = true;
+    if (this.#phase === 'resting') this.#arm(this.#delayMs());
   }
 
   #arm(delayMs: number): void {
@@ -81,13 +97,14 @@ export class Passes {
     const { clock, state, log } = this.#options;
     const beganAtMs = clock.now();
     try {
-      const outcome = await this.#runner.run(this.#isDryRun);
-      const tookMs = clock.now() - beganAtMs;
-      this.results.noteSuccess(tookMs);
-      this.#hasChanged ||= outcome.hasWritten;
-      this.#notBeforeMs = clock.now() + this.#restMs(outcome, tookMs);
+      const { hasWritten, restMs } = await this.#decideAndWrite();
+      this.#trouble.noteSuccess();
+      this.results.noteSuccess(clock.now() - beganAtMs);
+      this.#hasChanged ||= hasWritten;
+      this.#notBeforeMs = clock.now() + restMs;
     } catch (error) {
-      this.results.noteFailure(error, beganAtMs);
+      this.#trouble.noteFailure(error, beganAtMs);
+      this.results.noteFailure();
       this.#hasChanged = true;
       this.#notBeforeMs = clock.now() + state.policy.passIntervalMs;
       if (this.#phase !== 'closed')
@@ -95,14 +112,29 @@ export class Passes {
     }
   }
 
-  /** Returns the pause after a pass. A pass that had nothing to write rests for as long as it took, to leave half of the CPU. */
-  #restMs({ hasMoved, isStuck }: PassOutcome, tookMs: number): number {
-    const { state } = this.#options;
-    if (hasMoved) return 0;
-    // No failover is planned during the pause, so the pause after a long layout is kept short.
-    const mostMs = patienceMs(state);
-    if (tookMs > mostMs) return mostMs;
-    return isStuck ? state.policy.passIntervalMs : tookMs;
+  async #decideAndWrite(): Promise<Outcome> {
+    const { layouts } = this;
+    let { progress, latest } = layouts;
+    const decision = await this.#trouble.watch(
+      this.#runner.decide((input) =>
+        this.#options.host.plan(() => {
+          ({ progress, latest } = layouts);
+          return { ...input(), layouts: progress };
+        }),
+      ),
+    );
+    const { revision, layout, open } = decision;
+    const { needsLayout = false, decided, pending } = open.summary;
+    if (this.#phase !== 'closed') {
+      const plan = latest === null ? open.summary : withFindings(open.summary, latest);
+      const isLaidOut = !needsLayout || progress.delay === 'postponed';
+      const laidOutRevision = isLaidOut ? revision : (latest?.revision ?? -1);
+      this.results.notePlan({ plan, revision, laidOutRevision, layout: decided?.header ?? layout });
+    }
+    if (pending === null) this.#outages().serveFirst.noteAnswered();
+    const outcome = await this.#runner.write(decision);
+    if (needsLayout && !this.#runner.isMuted) layouts.request(progress);
+    return outcome;
   }
 
   #delayMs(): number {

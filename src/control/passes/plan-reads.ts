@@ -1,75 +1,69 @@
 import type { Explanation } from '../../../placement/plan/index.ts';
 import type { Plan, WaitingRow } from '../../../placement/model/index.ts';
 import type { Postponement } from '../../node/index.ts';
+import { within } from '../../platform/waits.ts';
 import type { PlanInput } from '../planner/messages.ts';
-import type { LongLayout, Prompt } from './long-layout.ts';
+import { LAYOUT_PATIENCE_MS, type Layouts } from './layouts.ts';
 import type { LastPlan, PassResults } from './results.ts';
-import type { PassesOptions, PassRunner } from './runner.ts';
+import type { PassesOptions } from './runner.ts';
 
 type FullPlan = Plan & { readonly revision: number };
-type Answer<T> = Prompt<T> & { readonly postponed?: Postponement };
+
+/** An answer, and why it comes from the current layout although another is needed. */
+interface Answer<T> {
+  readonly value: T;
+  readonly planningForMs?: number;
+  readonly postponed?: Postponement;
+}
 
 /** Answers the commands that show a plan. While a new layout is postponed or takes long, they get the current one. */
 export class PlanReads {
   readonly #options: PassesOptions;
   readonly #results: PassResults;
-  readonly #longLayout: LongLayout;
+  readonly #layouts: Layouts;
   readonly #input: () => PlanInput;
   /** The plan that callers of `planNow` are waiting for. It stays current until the state changes after the planner has read it. */
   #fullPlan: { readonly plan: Promise<FullPlan>; readonly isCurrent: () => boolean } | null = null;
 
-  constructor(options: PassesOptions, results: PassResults, { longLayout, input }: PassRunner) {
+  constructor(options: PassesOptions, results: PassResults, layouts: Layouts, input: () => PlanInput) {
     this.#options = options;
     this.#results = results;
-    this.#longLayout = longLayout;
+    this.#layouts = layouts;
     this.#input = input;
   }
 
-  async summary(): Promise<Answer<Omit<LastPlan, 'revision'>>> {
-    const { host, state } = this.#options;
-    const answer = await this.#longLayout.answer<Omit<LastPlan, 'revision'>>(
-      () => this.#results.current(),
-      async () => {
-        const plan = await host.standingSummary(this.#input);
-        // Only a layout finds out which shards fit nowhere, so the answer repeats what the last layout
-        // found.
-        const { unplaceable, unspread } = this.#results.last?.plan ?? plan;
-        return { plan: { ...plan, unplaceable, unspread }, layout: state.layout };
-      },
-    );
-    const postponed = this.#postponement();
-    return { ...answer, ...(postponed !== null && { postponed }) };
+  async summary(): Promise<Answer<LastPlan>> {
+    const laidOut = await this.#layouts.unlessLate(() => this.#results.current());
+    return this.#answer(laidOut ?? (await this.#results.current('revision')));
   }
 
   async plan(): Promise<Answer<FullPlan>> {
     const { host, state } = this.#options;
-    const current = async (): Promise<FullPlan> => ({
-      revision: state.revision,
-      ...(await host.standingPlan(this.#input)),
-    });
     // A fresh plan needs a layout of its own, which would take the CPU that a postponement is meant to save.
-    const postponed = this.#postponement();
-    return postponed === null
-      ? this.#longLayout.answer(() => this.planNow(), current)
-      : { value: await current(), postponed };
+    const isPostponed = this.#layouts.postponement !== null;
+    const fresh = isPostponed ? null : await this.#layouts.unlessLate(() => this.planNow());
+    if (fresh !== null) return { value: fresh };
+    const { value: revision, ...delay } = this.#answer(state.revision);
+    return { value: { revision, ...(await host.standingPlan(this.#input)) }, ...delay };
   }
 
   /** Explains a shard by the stored layout, and adds what the last layout has found about the shard. */
   async explain(shard: string): Promise<Answer<Explanation | null>> {
-    const { host } = this.#options;
-    const [explained, findings = []] = await Promise.all([
+    const { host, clock } = this.#options;
+    // The thread of the layouts has the findings, and may be busy for long.
+    const askSolver = (): Promise<readonly WaitingRow[]> =>
+      within(clock, LAYOUT_PATIENCE_MS, host.findingsOf(shard, this.#input), () => []);
+    const { waiting, unplaceable, unspread } = this.#layouts.latest ?? {};
+    const hasFindings = [waiting, unplaceable, unspread].some((rows) => rows !== undefined && rows.size > 0);
+    const [explained, findings] = await Promise.all([
       host.ask('explain', shard, this.#input),
-      host.findingsOf?.(shard, this.#input),
+      hasFindings ? this.#layouts.unlessLate(askSolver) : null,
     ]);
     const isNew = ({ reason }: WaitingRow): boolean =>
       !explained?.waiting.some((row) => row.reason === reason);
-    const { planningForMs } = this.#longLayout;
-    const postponed = this.#postponement();
-    return {
-      value: explained && { ...explained, waiting: [...explained.waiting, ...findings.filter(isNew)] },
-      ...(planningForMs !== null && { planningForMs }),
-      ...(postponed !== null && { postponed }),
-    };
+    return this.#answer(
+      explained && { ...explained, waiting: [...explained.waiting, ...(findings ?? []).filter(isNew)] },
+    );
   }
 
   /**
@@ -97,7 +91,12 @@ export class PlanReads {
     }
   }
 
-  #postponement(): Postponement | null {
-    return this.#options.gate?.().postponement ?? null;
+  #answer<T>(value: T): Answer<T> {
+    const { planningForMs, postponement: postponed } = this.#layouts;
+    return {
+      value,
+      ...(planningForMs !== null && { planningForMs }),
+      ...(postponed !== null && { postponed }),
+    };
   }
 }

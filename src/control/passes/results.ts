@@ -1,15 +1,11 @@
 import type { LayoutHeader } from '../../../placement/model/index.ts';
 import { EvenkeelError } from '../../errors.ts';
-import type { Concerns } from '../../node/index.ts';
-import { messageOf } from '../../platform/thrown.ts';
 import type { PlanSummary } from '../planner/plan-summary.ts';
 import { TimeLeft } from './time-left.ts';
 import type { WriteOptions } from './write.ts';
 
 /** Writing a pass with more steps than this takes long, so `current` returns that pass instead of waiting for the next. */
 const LONG_PASS_STEPS = 5_000;
-/** A planner that takes longer than this for one plan counts as stuck, ms. */
-const STUCK_AFTER_MS = 60_000;
 
 /** The summary of a plan, and the revision of the state that the plan was made from. */
 export interface LastPlan {
@@ -17,6 +13,8 @@ export interface LastPlan {
   /** The layout that the pass was moving the shards towards. */
   readonly layout: LayoutHeader | null;
   readonly revision: number;
+  /** The revision up to which no change waits for a layout that is about to come. */
+  readonly laidOutRevision: number;
 }
 
 /** Keeps what the passes have found, for the status, health and metrics. */
@@ -28,10 +26,6 @@ export class PassResults {
   #last: LastPlan | null = null;
   /** The revision of the last change that affects a plan. */
   #changedAtRevision = 0;
-  /** When the plan that is being made was requested, on this node's clock, ms. */
-  #askedAtMs = Infinity;
-  /** Since when the passes have been failing, on this node's clock, and with what error. */
-  #failing: { readonly sinceMs: number; readonly error: string } | null = null;
   #isClosed = false;
 
   constructor(options: WriteOptions) {
@@ -48,24 +42,18 @@ export class PassResults {
     return this.#last !== null && this.#last.revision >= this.#changedAtRevision;
   }
 
-  /** Why no pass is being written, or `undefined` if the planner works. */
-  get trouble(): Concerns['planner'] {
-    const nowMs = this.#options.clock.now();
-    if (this.#failing !== null) return { forMs: nowMs - this.#failing.sinceMs, error: this.#failing.error };
-    const forMs = nowMs - this.#askedAtMs;
-    return forMs > STUCK_AFTER_MS ? { forMs, error: null } : undefined;
-  }
-
   /** The time until the layout is reached at the pace of the last moves, ms; `null` if that is not known. */
   get timeLeftMs(): number | null {
     return this.#timeLeft.ms(this.#options.nowMs());
   }
 
   /**
-   * Resolves with a plan that has seen every change before the call. While a large first placement is being
-   * written, it resolves with that plan instead.
+   * Resolves with a plan that has seen every change before the call, and the layout for those changes. While a large pass
+   * is being written, it resolves with that pass instead.
+   *
+   * @param seen - with `revision`, it does not wait for the layout
    */
-  async current(): Promise<LastPlan> {
+  async current(seen: 'revision' | 'laidOutRevision' = 'laidOutRevision'): Promise<LastPlan> {
     const { stats } = this.#options;
     const revision = this.#changedAtRevision;
     const { failedPasses } = stats;
@@ -77,7 +65,7 @@ export class PassResults {
         );
       }
       const last = this.#last;
-      if (last !== null && (last.revision >= revision || last.plan.steps > LONG_PASS_STEPS)) return last;
+      if (last !== null && (last[seen] >= revision || last.plan.steps > LONG_PASS_STEPS)) return last;
       await new Promise<void>((resolve) => this.#waiters.push(resolve));
     }
     throw new EvenkeelError('no_leader', 'this node has just lost its leadership; retry');
@@ -87,13 +75,8 @@ export class PassResults {
     this.#changedAtRevision = this.#options.state.revision;
   }
 
-  noteRequest(): void {
-    this.#askedAtMs = this.#options.clock.now();
-  }
-
   notePlan(last: LastPlan): void {
     const { state, nowMs } = this.#options;
-    this.#askedAtMs = Infinity;
     this.#timeLeft.note(last.plan, { layoutId: last.layout?.id, inFlight: state.moving.size, atMs: nowMs() });
     this.#last = last;
     this.#wakeWaiters();
@@ -101,15 +84,12 @@ export class PassResults {
 
   noteSuccess(tookMs: number): void {
     const { stats } = this.#options;
-    this.#failing = null;
     stats.passes++;
     stats.lastPassMs = tookMs;
   }
 
-  noteFailure(error: unknown, beganAtMs: number): void {
-    const [firstLine = ''] = messageOf(error).split('\n');
+  noteFailure(): void {
     this.#options.stats.failedPasses++;
-    this.#failing = { sinceMs: this.#failing?.sinceMs ?? beganAtMs, error: firstLine };
     this.#wakeWaiters();
   }
 

@@ -1,67 +1,45 @@
 import type { Reports } from '../../../placement/model/index.ts';
-import type { Postponement } from '../../node/index.ts';
-import { unawaited } from '../../platform/unawaited.ts';
 import type { StateView } from '../../state/index.ts';
 import { generateEntries } from '../placement-rows.ts';
 import type { OpenPlan, PlannerHost } from '../planner/host.ts';
 import type { PlanInput } from '../planner/messages.ts';
-import type { PlanSummary } from '../planner/plan-summary.ts';
-import { InterimPasses } from './interim-passes.ts';
-import { LongLayout } from './long-layout.ts';
 import { Premises } from './premises.ts';
-import type { PassResults } from './results.ts';
 import { countLayout } from './stats.ts';
 import { writeEntries, type WriteOptions } from './write.ts';
 
-/** Decides whether a new layout has to wait. See `outages/serve-first.ts`. */
-export interface LayoutGate {
-  /** Why the last pass went without its layout, or `null` if it did not. */
-  readonly postponement: Postponement | null;
-  /** Whether the pass that is about to be planned must go without a new layout. */
-  postponesLayout(): boolean;
-  /** Called when the planner takes the input of a pass. */
-  noteInput(input: PlanInput): void;
-  notePlan(summary: PlanSummary): void;
-}
+/** A plan that has written nothing rests for as long as it took, to leave half of the CPU, but at most this long, ms. */
+const MOST_REST_MS = 2_000;
 
 export interface PassesOptions extends WriteOptions {
   readonly host: PlannerHost;
-  readonly gate?: () => LayoutGate;
   /** With `shards`, the reports may leave other shards out. That keeps each slice of a large failover cheap. */
   readonly reports: (nowMs: number, shards?: readonly string[]) => Reports;
 }
 
-/** How far a pass has come. */
-export interface PassOutcome {
-  /** Whether the pass has tried to write anything. The next pass then continues from there. */
-  readonly hasWritten: boolean;
-  /** Whether any step was accepted. */
-  readonly hasMoved: boolean;
-  /** Whether every step was refused although no broker has come or gone, so that the same plan would be refused again. */
-  readonly isStuck: boolean;
-}
-
-/** The state that a plan was made from. */
-interface Basis extends Pick<StateView, 'revision' | 'layout'> {
+/** A pass or a layout that has been decided, and the state that it was made from. */
+export interface Decision extends Pick<StateView, 'revision' | 'layout'> {
+  readonly open: OpenPlan;
   readonly premises: Premises;
+  /** When it was asked for, on this node's clock, ms. */
+  readonly askedAtMs: number;
 }
 
-function basisOf(state: StateView): Basis {
-  return { revision: state.revision, layout: state.layout, premises: new Premises(state) };
+/** How far the writing of a decision has come. */
+export interface Outcome {
+  /** Whether it has tried to write anything. The next pass then continues from there. */
+  readonly hasWritten: boolean;
+  /** How long to pause before the next decision of its kind, ms. */
+  readonly restMs: number;
 }
 
-/** Does the work of one pass: it gets a plan, writes it, and waits until every step is applied or refused. */
-export class PassRunner {
-  readonly longLayout: LongLayout;
+/** Does the work of a pass or a layout: it gets a plan, writes it, and waits until every step is applied or refused. */
+export class PlanRunner {
   readonly #options: PassesOptions;
-  readonly #results: PassResults;
-  #interim: InterimPasses | null = null;
-  #isClosed = false;
+  /** While this is true, nothing is written, as in a dry run or after the end of the term. */
+  isMuted = false;
 
-  constructor(options: PassesOptions, results: PassResults) {
+  constructor(options: PassesOptions) {
     this.#options = options;
-    this.#results = results;
-    this.longLayout = new LongLayout(options.clock);
   }
 
   readonly input = (): PlanInput => {
@@ -69,87 +47,57 @@ export class PassRunner {
     return { nowMs, reports: this.#options.reports(nowMs) };
   };
 
-  /** Runs a pass. In a dry run, it plans but writes nothing. */
-  async run(isDryRun: boolean): Promise<PassOutcome> {
+  async decide(ask: (input: () => PlanInput) => Promise<OpenPlan>): Promise<Decision> {
     const { state, clock } = this.#options;
-    const gate = isDryRun ? undefined : this.#options.gate?.();
-    const beganAtMs = clock.now();
-    let basis: Basis | undefined;
+    const askedAtMs = clock.now();
+    let basis: ReturnType<typeof basisOf> | undefined;
     // The host calls this once its planner is free, so the state may have changed by then.
-    const takeInput = (): PlanInput => {
+    const open = await ask(() => {
       basis = basisOf(state);
-      const input = { ...this.input(), ...(gate?.postponesLayout() === true && { postponesLayout: true }) };
-      gate?.noteInput(input);
-      return input;
-    };
-    this.#results.noteRequest();
-    const open = await (isDryRun
-      ? this.#options.host.plan(takeInput)
-      : this.#planBesideInterimPasses(takeInput));
-    const { revision, layout, premises } = basis ?? basisOf(state);
-    const { summary } = open;
-    const nothingWritten = { hasWritten: false, hasMoved: false, isStuck: summary.steps > 0 };
-    if (this.#isClosed) return nothingWritten;
-    gate?.notePlan(summary);
-    this.#results.notePlan({ plan: summary, revision, layout: summary.decided?.header ?? layout });
-    if (isDryRun || (summary.steps === 0 && summary.decided === null)) return nothingWritten;
-    const isNewLayout = summary.decided !== null && summary.decided.header.id !== layout?.id;
-    return this.#write(open, premises, { isNewLayout, planningMs: clock.now() - beganAtMs });
+      return this.input();
+    });
+    return { ...(basis ?? basisOf(state)), open, askedAtMs };
   }
 
-  /** Tells a pass that is waiting for its plan that the state has changed. */
-  noteChange(): void {
-    this.#interim?.wake();
-  }
-
-  close(): void {
-    this.#isClosed = true;
-    this.longLayout.end();
-    if (this.#interim !== null) unawaited(this.#interim.end());
-  }
-
-  /** Waits for the plan. If that takes long, interim passes do the urgent work meanwhile. */
-  async #planBesideInterimPasses(input: () => PlanInput): Promise<OpenPlan> {
-    const interim = new InterimPasses(this.#options, this.input);
-    this.#interim = interim;
-    this.longLayout.begin();
+  async write(decision: Decision): Promise<Outcome> {
+    const { state, clock } = this.#options;
+    const { steps, decided } = decision.open.summary;
+    const hasWritten = !this.isMuted && (steps > 0 || decided !== null);
     try {
-      return await this.#options.host.plan(input);
+      const progress = hasWritten ? await this.#writeEntries(decision) : steps > 0 ? 'stuck' : 'none';
+      const tookMs = clock.now() - decision.askedAtMs;
+      const restMs = { moved: 0, none: Math.min(tookMs, MOST_REST_MS), stuck: state.policy.passIntervalMs };
+      return { hasWritten, restMs: restMs[progress] };
     } finally {
-      this.longLayout.end();
-      this.#interim = null;
-      await interim.end();
+      decision.open.close?.();
     }
   }
 
-  async #write(
-    open: OpenPlan,
-    premises: Premises,
-    { isNewLayout, planningMs }: { isNewLayout: boolean; planningMs: number },
-  ): Promise<PassOutcome> {
+  /** Returns `stuck` if every step was refused although no broker has come or gone, so that the same plan would be refused again. */
+  async #writeEntries({ open, premises, layout, askedAtMs }: Decision): Promise<'moved' | 'none' | 'stuck'> {
     const { state, clock, log, stats } = this.#options;
     const { steps: planned, decided } = open.summary;
     const header = decided?.header;
-    const isStaleFrom = premises.staleFrom(header, clock, planningMs);
+    const isStaleFrom = premises.staleFrom(header, clock, clock.now() - askedAtMs);
     const { accepted, refused, overtaken } = await writeEntries(
       generateEntries(open, state),
       premises,
       this.#options,
-      (entry) => this.#isClosed || isStaleFrom(entry),
+      (entry) => this.isMuted || isStaleFrom(entry),
     );
-    const hasMoved = accepted > 0;
-    if (premises.undoesDiscard(header)) return { hasWritten: true, hasMoved, isStuck: false };
-    if (header !== undefined && isNewLayout) {
+    if (premises.undoesDiscard(header)) return accepted > 0 ? 'moved' : 'none';
+    if (header !== undefined && header.id !== layout?.id) {
       const { id, because, leaderMoves, copies } = header;
       countLayout(stats, header);
       log.info({ id, because, leaderMoves, copies }, 'layout written');
     }
     if (planned > 0)
       log.info({ planned, accepted, refused, ...(overtaken > 0 && { overtaken }) }, 'placement pass written');
-    return {
-      hasWritten: true,
-      hasMoved,
-      isStuck: !hasMoved && planned > overtaken && premises.hasSameBrokersUp,
-    };
+    if (accepted > 0) return 'moved';
+    return planned > overtaken && premises.hasSameBrokersUp ? 'stuck' : 'none';
   }
+}
+
+function basisOf(state: StateView): Omit<Decision, 'open' | 'askedAtMs'> {
+  return { revision: state.revision, layout: state.layout, premises: new Premises(state) };
 }

@@ -1,19 +1,11 @@
-import {
-  Cluster,
-  interimPass,
-  Pass,
-  type Facts,
-  type InterimResult,
-  type InterimScope,
-} from '../../../placement/walk/index.ts';
+import { Cluster, Pass, type Facts } from '../../../placement/walk/index.ts';
 import { Planner } from '../../../placement/index.ts';
-import { plan } from '../../../placement/plan/index.ts';
-import { runCurrent, standingPlan } from '../../../placement/meanwhile/index.ts';
+import { plan, standingPlan, type Run } from '../../../placement/plan/index.ts';
 import type { AimRow, Plan, PlacementSnapshot, Step, WaitingRow } from '../../../placement/model/index.ts';
 import type { StateView } from '../../state/index.ts';
-import { summarizePass, type PlanSummary } from './plan-summary.ts';
+import { summarizeLayout, summarizePass, type PlanSummary } from './plan-summary.ts';
 import { answerQuestion, makeQuestion, type PlannerAnswers, type PlannerSubjects } from './questions.ts';
-import { STEPS_PER_MESSAGE, type PlanInput } from './messages.ts';
+import { STEPS_PER_MESSAGE, type PassInput, type PlanInput } from './messages.ts';
 import { inWriteOrder } from './write-order.ts';
 
 /** A plan whose steps are read in slices, because there may be a million steps. */
@@ -26,39 +18,36 @@ export interface OpenPlan {
   readonly slices: AsyncIterable<readonly Step[]>;
   /** The aims of `summary.decided`, in slices like the steps. */
   readonly aims: AsyncIterable<readonly AimRow[]>;
+  /** Call it once nothing more is read. The host may keep other work waiting until then. */
+  readonly close?: () => void;
 }
 
 /**
- * Makes plans: on this thread (`InlinePlanner`), in one worker thread (`WorkerPlanner`), or in two worker
+ * Makes plans: on this thread (`InlinePlanner`), in one worker thread (`WorkerPlanner`), or in several worker
  * threads (`SplitPlanner`).
  */
 export interface PlannerHost {
   /** Makes the host follow the state. Call it when a leader term starts. */
   start(): void;
   /**
-   * Makes a plan from the state and the input, both read at the same moment after the call. Only one plan is made at
+   * Decides a pass from the state and the input, both read at the same moment after the call. Only one pass is decided at
    * a time. Rejects if the host stops first.
    */
-  plan(input: () => PlanInput): Promise<OpenPlan>;
-  /** Decides an interim pass while `plan` is under way, from the present state. `null`: that plan is finished. */
-  interim?(scope: InterimScope, input: () => PlanInput): Promise<InterimResult | null>;
+  plan(input: () => PassInput): Promise<OpenPlan>;
+  /** Like `plan`, for a new layout. Passes go on meanwhile. */
+  layOut(input: () => PlanInput): Promise<OpenPlan>;
   /** Makes a plan with all its lists and levels, to show to an operator. */
   fullPlan(input: () => PlanInput): Promise<Plan>;
-  /**
-   * Like `fullPlan`, for the current layout. It does not wait for a layout that is being computed. This method and the next
-   * keep their names because a program may pass its own host to `NodeOptions.planner`.
-   */
+  /** Like `fullPlan`, for the current layout. It does not wait for a layout that is being computed. */
   standingPlan(input: () => PlanInput): Promise<Plan>;
-  /** Returns the summary of that plan. */
-  standingSummary(input: () => PlanInput): Promise<PlanSummary>;
   /** Returns the answer to an operator's question, from the state and the input, both read at the same moment. */
   ask<K extends keyof PlannerSubjects>(
     kind: K,
     subject: PlannerSubjects[K],
     input: () => PlanInput,
   ): Promise<PlannerAnswers[K]>;
-  /** Returns what the layout of the last `plan` has found about a shard. It does not wait for the next layout. */
-  findingsOf?(shard: string, input: () => PlanInput): Promise<readonly WaitingRow[]>;
+  /** Returns what the last layout has found about a shard. */
+  findingsOf(shard: string, input: () => PlanInput): Promise<readonly WaitingRow[]>;
   /** Stops following the state, and rejects the open calls. Call it when the leader term ends. */
   stop(): void;
   /** Stops the host, and waits for its threads to end. Call it when the node stops. */
@@ -88,33 +77,27 @@ export function takeSnapshot(state: StateView, nowMs: number): PlacementSnapshot
 export class InlinePlanner implements PlannerHost {
   readonly #state: StateView;
   readonly #cluster = new Cluster();
-  #planner = new Planner(this.#cluster);
+  #walker = new Planner(this.#cluster);
+  #solver = new Planner(this.#cluster);
 
   constructor(state: StateView) {
     this.#state = state;
   }
 
   start(): void {
-    this.#planner = new Planner(this.#cluster);
+    this.#walker = new Planner(this.#cluster);
+    this.#solver = new Planner(this.#cluster);
   }
 
-  async plan(input: () => PlanInput): Promise<OpenPlan> {
-    const { nowMs, reports, postponesLayout } = input();
-    this.#cluster.follow(takeSnapshot(this.#state, nowMs));
-    const { result, isPostponed } = this.#planner.run(
-      new Pass(this.#cluster, nowMs, reports),
-      postponesLayout,
-    );
-    return {
-      summary: summarizePass(result, isPostponed),
-      slices: sliceRows(inWriteOrder(result.steps)),
-      aims: sliceRows(result.decided?.aims ?? []),
-    };
+  async plan(input: () => PassInput): Promise<OpenPlan> {
+    const given = input();
+    const run = this.#walker.walk(this.#begin(given), given.layouts);
+    return openPlan(run, summarizePass(run));
   }
 
-  async interim(scope: InterimScope, input: () => PlanInput): Promise<InterimResult> {
-    const { nowMs, reports } = input();
-    return interimPass(new Cluster(takeSnapshot(this.#state, nowMs)), nowMs, reports, scope);
+  async layOut(input: () => PlanInput): Promise<OpenPlan> {
+    const run = this.#solver.layOut(this.#begin(input()));
+    return openPlan(run, summarizeLayout(run, this.#solver.memo!.last));
   }
 
   async fullPlan(input: () => PlanInput): Promise<Plan> {
@@ -124,14 +107,7 @@ export class InlinePlanner implements PlannerHost {
 
   async standingPlan(input: () => PlanInput): Promise<Plan> {
     const { nowMs, reports } = input();
-    return standingPlan(takeSnapshot(this.#state, nowMs), reports);
-  }
-
-  async standingSummary(input: () => PlanInput): Promise<PlanSummary> {
-    const { nowMs, reports } = input();
-    return summarizePass(
-      runCurrent(new Pass(new Cluster(takeSnapshot(this.#state, nowMs)), nowMs, reports)).result,
-    );
+    return standingPlan(new Cluster(takeSnapshot(this.#state, nowMs)), nowMs, reports);
   }
 
   async ask<K extends keyof PlannerSubjects>(
@@ -145,12 +121,21 @@ export class InlinePlanner implements PlannerHost {
   }
 
   async findingsOf(shard: string): Promise<readonly WaitingRow[]> {
-    return this.#planner.findingsOf(shard);
+    return this.#solver.findingsOf(shard);
   }
 
   stop(): void {}
 
   async close(): Promise<void> {}
+
+  #begin({ nowMs, reports }: PlanInput): Pass {
+    this.#cluster.follow(takeSnapshot(this.#state, nowMs));
+    return new Pass(this.#cluster, nowMs, reports);
+  }
+}
+
+export function openPlan({ result: { steps, decided } }: Run, summary: PlanSummary): OpenPlan {
+  return { summary, slices: sliceRows(inWriteOrder(steps)), aims: sliceRows(decided?.aims ?? []) };
 }
 
 async function* sliceRows<Row>(rows: readonly Row[]): AsyncGenerator<readonly Row[], void> {

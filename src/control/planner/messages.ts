@@ -1,4 +1,4 @@
-import type { Memo } from '../../../placement/plan/index.ts';
+import type { LayoutProgress } from '../../../placement/plan/index.ts';
 import type {
   AimRow,
   Assignment,
@@ -8,7 +8,7 @@ import type {
   Resource,
   WaitingRow,
 } from '../../../placement/model/index.ts';
-import type { Facts, InterimResult, InterimScope } from '../../../placement/walk/index.ts';
+import type { Facts } from '../../../placement/walk/index.ts';
 import type { PlannerQuestion } from './questions.ts';
 import type { PlanSummary } from './plan-summary.ts';
 
@@ -30,8 +30,11 @@ export interface PlanInput {
   /** Cluster time, whole ms. */
   readonly nowMs: number;
   readonly reports: Reports;
-  /** Whether a pass must go on with the current layout, even if it needs a new one. */
-  readonly postponesLayout?: boolean;
+}
+
+/** The input of a pass. */
+export interface PassInput extends PlanInput {
+  readonly layouts: LayoutProgress;
 }
 
 /** The lists of a plan that grow with the cluster. Each list is read once, in slices, from its start. */
@@ -47,6 +50,11 @@ export interface PlanLists extends Pick<
 /** The parts of a plan that do not grow with the number of shards. */
 export interface PlanRest extends Pick<Plan, 'layout' | 'pending' | 'minimumLeaderMoves' | 'nextDeadlineMs'> {
   readonly levels: Omit<Plan['levels'], 'leaders'>;
+}
+
+interface DecidedPlan {
+  readonly plan: number;
+  readonly summary: PlanSummary;
 }
 
 interface ShownPlan {
@@ -70,8 +78,8 @@ export interface StatePart {
 export type PackedPart = Omit<StatePart, 'assignments'> & { readonly assignments: string };
 
 /** The planner's input besides the rows. */
-export interface PlannerFacts {
-  readonly input: PlanInput;
+export interface PlannerFacts<Input = PlanInput> {
+  readonly input: Input;
   readonly facts: Facts;
 }
 
@@ -80,17 +88,10 @@ export interface PlannerFacts {
  * plan under the plan's number, until they are read or until the next plan of the same kind.
  */
 export interface PlannerCalls {
-  plan: { params: PlannerFacts; answer: { readonly plan: number; readonly summary: PlanSummary } };
-  /** It returns `null` unless a layout is being computed. */
-  interim: {
-    params: PlannerFacts & { readonly scope: InterimScope };
-    answer: InterimResult | null;
-  };
-  fullPlan: { params: PlannerFacts & { readonly memo: Memo | null }; answer: ShownPlan };
+  plan: { params: PlannerFacts<PassInput>; answer: DecidedPlan };
+  layOut: { params: PlannerFacts; answer: DecidedPlan };
+  fullPlan: { params: PlannerFacts; answer: ShownPlan };
   standingPlan: { params: PlannerFacts; answer: ShownPlan };
-  /** It returns `null` if the findings are too many for one message. */
-  memo: { params: object; answer: Memo | null };
-  standingSummary: { params: PlannerFacts; answer: PlanSummary };
   question: { params: PlannerFacts & { readonly question: PlannerQuestion }; answer: unknown };
   findings: { params: { readonly shard: string }; answer: readonly WaitingRow[] };
   /**
@@ -108,7 +109,7 @@ export type PlannerCall = {
 }[keyof PlannerCalls];
 
 export type ToPlanner =
-  /** Empties the copy of the state. */
+  /** Empties the copy of the state, and frees its memory. The planner still remembers its last layout. */
   | { readonly type: 'reset' }
   | { readonly type: 'part'; readonly part: PackedPart }
   | { readonly type: 'call'; readonly id: number; readonly call: PlannerCall };

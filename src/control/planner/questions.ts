@@ -68,11 +68,6 @@ export function answerQuestion(
   }
 }
 
-/** Whether the answer is itself a layout. The other questions are answered also in the middle of one. */
-export function needsLayout(kind: keyof PlannerSubjects): boolean {
-  return kind === 'preview';
-}
-
 /** Joins a kind and its subject into one question. */
 export function makeQuestion<K extends keyof PlannerSubjects>(
   kind: K,

@@ -1,25 +1,25 @@
 import type { Worker } from 'node:worker_threads';
 import type { Clock } from '../../platform/clock.ts';
-import type { InterimResult, InterimScope } from '../../../placement/walk/index.ts';
 import type { Plan, WaitingRow } from '../../../placement/model/index.ts';
-import type { Memo } from '../../../placement/plan/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { StateView } from '../../state/index.ts';
 import type { ChangeFeed } from '../../watch/index.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import type { ControlLog } from '../options.ts';
+import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { nextTurn } from '../../platform/slices.ts';
 import { factsOf, InlinePlanner, type OpenPlan, type PlannerHost } from './host.ts';
-import type { PlanSummary } from './plan-summary.ts';
-import { makeQuestion, needsLayout, type PlannerAnswers, type PlannerSubjects } from './questions.ts';
+import { makeQuestion, type PlannerAnswers, type PlannerSubjects } from './questions.ts';
 import { PlannerLink } from './link.ts';
-import type { PlanInput, PlanLists, PlannerCalls, PlannerFacts } from './messages.ts';
+import type { PassInput, PlanInput, PlanLists, PlannerCalls, PlannerFacts } from './messages.ts';
 import { unpackSteps, type PackedSteps } from './packed.ts';
 import { spawnPlanner } from './thread.ts';
 import { StateFeeder } from './state-feeder.ts';
 
 /** After this many threads in a row have died without an answer, no more are started. */
 const MAX_LOST_THREADS = 3;
+/** A thread on demand frees its rows after this long without a job, ms. An open console reads the plan at least once a minute. */
+const IDLE_MS = 120_000;
 
 export interface WorkerPlannerOptions {
   readonly clock: Clock;
@@ -31,26 +31,13 @@ export interface WorkerPlannerOptions {
    * planning on the main thread.
    */
   readonly fallback?: PlannerHost;
+  /** If true, the thread starts with its first job, gets changes only before a job, and frees its rows while it is idle. */
+  readonly isOnDemand?: boolean;
 }
 
 interface Job {
   readonly run: (link: PlannerLink) => Promise<void>;
   readonly reject: (error: Error) => void;
-}
-
-/**
- * The jobs of a lane run one at a time. The thread serves the other lanes in the middle of a layout, so an interim pass and
- * an operator's question wait for neither a layout nor a queue of each other.
- */
-type LaneName = 'layouts' | 'interim' | 'questions';
-
-interface Lane {
-  readonly jobs: Job[];
-  isBusy: boolean;
-}
-
-function newLane(): Lane {
-  return { jobs: [], isBusy: false };
 }
 
 /**
@@ -65,76 +52,73 @@ export class WorkerPlanner implements PlannerHost {
   readonly #feeder: StateFeeder;
   readonly #spawnThread: () => Worker;
   readonly #fallback: PlannerHost | undefined;
+  readonly #isOnDemand: boolean;
+  readonly #idleTimer: ResettableTimer;
+  #isLeading = false;
   /** The link to the thread of this leader term. */
   #link: PlannerLink | null = null;
+  #hasRows = false;
   #lostThreads = 0;
   /** The host that has taken over because too many threads have died, or `null`. */
   #successor: PlannerHost | null = null;
   #pumping = false;
-  readonly #lanes: Record<LaneName, Lane> = { layouts: newLane(), interim: newLane(), questions: newLane() };
+  /** The jobs that wait. They run one at a time. */
+  readonly #jobs: Job[] = [];
+  #isBusy = false;
   #ended: Promise<void> = Promise.resolve();
 
   constructor(
     state: StateView,
     feed: ChangeFeed,
-    { clock, log, spawn = spawnPlanner, fallback }: WorkerPlannerOptions,
+    { clock, log, spawn = spawnPlanner, fallback, isOnDemand = false }: WorkerPlannerOptions,
   ) {
     this.#state = state;
     this.#spawnThread = spawn;
     this.#fallback = fallback;
+    this.#isOnDemand = isOnDemand;
+    this.#idleTimer = new ResettableTimer(clock);
     this.#clock = clock;
     this.#log = log;
     this.#feeder = new StateFeeder(state, feed, () => this.#pump());
   }
 
   start(): void {
-    if (this.#successor !== null) return;
-    const link: PlannerLink = new PlannerLink(this.#spawnThread(), {
-      onAnswer: () => (this.#lostThreads = 0),
-      onLost: (error) => this.#lose(error),
-    });
-    this.#link = link;
-    this.#feeder.start(() => link.reset());
+    this.#isLeading = true;
+    if (this.#successor === null && !this.#isOnDemand) this.#prepareThread();
   }
 
-  async plan(input: () => PlanInput): Promise<OpenPlan> {
+  // A pass and a layout go ahead of the waiting questions, because each question may visit every shard.
+  async plan(input: () => PassInput): Promise<OpenPlan> {
     if (this.#successor !== null) return this.#successor.plan(input);
-    const work = async (link: PlannerLink, facts: PlannerFacts): Promise<OpenPlan> => {
-      const { plan: id, summary } = await link.ask('plan', facts);
-      return { summary, slices: this.#read(link, id, 'steps'), aims: this.#read(link, id, 'aims') };
-    };
-    // A pass goes ahead of the waiting questions, because a failover may need the pass, and each question may
-    // visit every shard.
-    return this.#queue('layouts', input, work, 'first');
-  }
-
-  async interim(scope: InterimScope, input: () => PlanInput): Promise<InterimResult | null> {
-    if (this.#link === null) return null;
-    return this.#queue('interim', input, (link, facts) => link.ask('interim', { ...facts, scope }));
-  }
-
-  async fullPlan(input: () => PlanInput, memo: Memo | null = null): Promise<Plan> {
-    if (this.#successor !== null) return this.#successor.fullPlan(input);
-    return this.#queue('layouts', input, async (link, facts) =>
-      this.#readAll(link, await link.ask('fullPlan', { ...facts, memo })),
+    return this.#queue(
+      input,
+      async (link, facts) => this.#open(link, await link.ask('plan', facts)),
+      'first',
     );
   }
 
-  /** Returns what the thread remembers of its last layout, for the `fullPlan` of another thread. */
-  async memo(input: () => PlanInput): Promise<Memo | null> {
-    return this.#successor === null ? this.#queue('questions', input, (link) => link.ask('memo', {})) : null;
+  /** The job lasts until the plan is closed, because a further layout would keep the thread from sending this one. */
+  async layOut(input: () => PlanInput): Promise<OpenPlan> {
+    if (this.#successor !== null) return this.#successor.layOut(input);
+    const { promise: opened, resolve, reject } = Promise.withResolvers<OpenPlan>();
+    const work = async (link: PlannerLink, facts: PlannerFacts): Promise<void> => {
+      const open = this.#open(link, await link.ask('layOut', facts));
+      await new Promise<void>((close) => resolve({ ...open, close }));
+    };
+    this.#queue(input, work, 'first').catch(reject);
+    return opened;
+  }
+
+  async fullPlan(input: () => PlanInput): Promise<Plan> {
+    if (this.#successor !== null) return this.#successor.fullPlan(input);
+    return this.#queue(input, async (link, facts) => this.#readAll(link, await link.ask('fullPlan', facts)));
   }
 
   async standingPlan(input: () => PlanInput): Promise<Plan> {
     if (this.#successor !== null) return this.#successor.standingPlan(input);
-    return this.#queue('questions', input, async (link, facts) =>
+    return this.#queue(input, async (link, facts) =>
       this.#readAll(link, await link.ask('standingPlan', facts)),
     );
-  }
-
-  async standingSummary(input: () => PlanInput): Promise<PlanSummary> {
-    if (this.#successor !== null) return this.#successor.standingSummary(input);
-    return this.#queue('questions', input, (link, facts) => link.ask('standingSummary', facts));
   }
 
   async ask<K extends keyof PlannerSubjects>(
@@ -145,24 +129,23 @@ export class WorkerPlanner implements PlannerHost {
     if (this.#successor !== null) return this.#successor.ask(kind, subject, input);
     const question = makeQuestion(kind, subject);
     return this.#queue(
-      needsLayout(kind) ? 'layouts' : 'questions',
       input,
       (link, facts) => link.ask('question', { ...facts, question }) as Promise<PlannerAnswers[K]>,
     );
   }
 
   async findingsOf(shard: string, input: () => PlanInput): Promise<readonly WaitingRow[]> {
-    if (this.#successor !== null) return this.#successor.findingsOf?.(shard, input) ?? [];
-    return this.#queue('questions', input, (link) => link.ask('findings', { shard }));
+    if (this.#successor !== null) return this.#successor.findingsOf(shard, input);
+    // The findings need no rows, so they skip the queue.
+    return this.#link?.ask('findings', { shard }) ?? [];
   }
 
   /** Ends the thread with its copy of the state. The next leader term starts a new one. */
   stop(): void {
     const error = new EvenkeelError('no_leader', 'this node lost its leadership while it made a plan; retry');
     const link = this.#link;
-    this.#link = null;
-    this.#feeder.stop();
-    this.#rejectJobs(error);
+    this.#isLeading = false;
+    this.#dropThread(error);
     if (link !== null) this.#ended = link.end(error);
   }
 
@@ -171,15 +154,37 @@ export class WorkerPlanner implements PlannerHost {
     await this.#ended;
   }
 
+  /** Starts the thread and the feed of its rows, unless they run. */
+  #prepareThread(): void {
+    this.#idleTimer.clear();
+    const link = (this.#link ??= new PlannerLink(this.#spawnThread(), {
+      onAnswer: () => (this.#lostThreads = 0),
+      onLost: (error) => this.#lose(error),
+    }));
+    if (!this.#hasRows) this.#feeder.start(() => link.reset());
+    this.#hasRows = true;
+  }
+
+  #stopFeed(): void {
+    this.#idleTimer.clear();
+    this.#feeder.stop();
+    this.#hasRows = false;
+  }
+
+  #dropThread(error: Error): void {
+    this.#link = null;
+    this.#stopFeed();
+    for (const { reject } of this.#jobs.splice(0)) reject(error);
+  }
+
   /** Runs `work` once the thread's copy of the state is current and the jobs ahead of it are done. */
-  #queue<T>(
-    lane: LaneName,
-    input: () => PlanInput,
-    work: (link: PlannerLink, facts: PlannerFacts) => Promise<T>,
+  #queue<Input, T>(
+    input: () => Input,
+    work: (link: PlannerLink, facts: PlannerFacts<Input>) => Promise<T>,
     turn: 'first' | 'last' = 'last',
   ): Promise<T> {
     return new Promise((resolve, reject) => {
-      if (this.#link === null) {
+      if (!this.#isLeading) {
         reject(
           new EvenkeelError('no_leader', 'this node does not lead the quorum and makes no plans; retry'),
         );
@@ -192,9 +197,9 @@ export class WorkerPlanner implements PlannerHost {
           reject(error);
         }
       };
-      const { jobs } = this.#lanes[lane];
-      if (turn === 'first') jobs.unshift({ run, reject });
-      else jobs.push({ run, reject });
+      if (turn === 'first') this.#jobs.unshift({ run, reject });
+      else this.#jobs.push({ run, reject });
+      this.#prepareThread();
       this.#pump();
     });
   }
@@ -204,7 +209,8 @@ export class WorkerPlanner implements PlannerHost {
    * current, it runs the next job.
    */
   #pump(): void {
-    if (this.#pumping || this.#link === null) return;
+    const isWanted = !this.#isOnDemand || (this.#jobs.length > 0 && !this.#isBusy);
+    if (this.#pumping || this.#link === null || !isWanted) return;
     this.#pumping = true;
     this.#clock.defer(() => {
       this.#pumping = false;
@@ -215,18 +221,28 @@ export class WorkerPlanner implements PlannerHost {
         link.feed(part);
         this.#pump();
       } else {
-        for (const lane of Object.values(this.#lanes)) unawaited(this.#runNext(lane, link));
+        unawaited(this.#runNext(link));
       }
     });
   }
 
-  async #runNext(lane: Lane, link: PlannerLink): Promise<void> {
-    const job = lane.isBusy ? undefined : lane.jobs.shift();
+  async #runNext(link: PlannerLink): Promise<void> {
+    const job = this.#isBusy ? undefined : this.#jobs.shift();
     if (job === undefined) return;
-    lane.isBusy = true;
+    this.#isBusy = true;
     await job.run(link);
-    lane.isBusy = false;
+    this.#isBusy = false;
+    if (this.#isOnDemand && this.#jobs.length === 0 && link === this.#link) {
+      this.#idleTimer.set(() => {
+        this.#stopFeed();
+        link.reset();
+      }, IDLE_MS);
+    }
     this.#pump();
+  }
+
+  #open(link: PlannerLink, { plan: id, summary }: PlannerCalls['plan']['answer']): OpenPlan {
+    return { summary, slices: this.#read(link, id, 'steps'), aims: this.#read(link, id, 'aims') };
   }
 
   async #readAll(link: PlannerLink, { plan: id, rest }: PlannerCalls['fullPlan']['answer']): Promise<Plan> {
@@ -277,8 +293,7 @@ export class WorkerPlanner implements PlannerHost {
    * work to the fallback.
    */
   #lose(error: Error): void {
-    this.#link = null;
-    this.#rejectJobs(error);
+    this.#dropThread(error);
     this.#lostThreads++;
     const fields = { error: error.message, threadsLost: this.#lostThreads };
     if (this.#lostThreads < MAX_LOST_THREADS) {
@@ -294,11 +309,6 @@ export class WorkerPlanner implements PlannerHost {
       fields,
       `the planner's threads keep dying: ${effect} in a large cluster; restart the node`,
     );
-    this.#feeder.stop();
     this.#successor = this.#fallback ?? new InlinePlanner(this.#state);
-  }
-
-  #rejectJobs(error: Error): void {
-    for (const { reject } of Object.values(this.#lanes).flatMap(({ jobs }) => jobs.splice(0))) reject(error);
   }
 }

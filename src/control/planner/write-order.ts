@@ -25,24 +25,5 @@ export function inWriteOrder(steps: readonly Step[]): readonly Step[] {
   const placed = [...byResource.values()]
     .flatMap((groups) => [...groups].sort(([a], [b]) => compareStrings(a, b)).flatMap(([, group]) => group))
     .values();
-  return promotionsFirst(steps.map((step) => (step.step === 'place' ? (placed.next().value ?? step) : step)));
-}
-
-/**
- * Moves each promotion ahead of the placements right before it, so that a failover is written sooner. That is
- * safe, because a placement frees nothing that a promotion could need.
- */
-function promotionsFirst(steps: readonly Step[]): Step[] {
-  const ordered: Step[] = [];
-  let passed: Step[] = [];
-  const catchUp = (): void => {
-    for (const step of passed) ordered.push(step);
-    passed = [];
-  };
-  for (const step of steps) {
-    if (step.step !== 'place' && step.step !== 'promote') catchUp();
-    (step.step === 'place' ? passed : ordered).push(step);
-  }
-  catchUp();
-  return ordered;
+  return steps.map((step) => (step.step === 'place' ? (placed.next().value ?? step) : step));
 }

@@ -1,4 +1,3 @@
-import { unawaited } from '../../platform/unawaited.ts';
 import { messageOf } from '../../platform/thrown.ts';
 import type { Suspect } from '../outages/unresponsive.ts';
 import type { LeaderTerm } from '../leader-term.ts';
@@ -35,7 +34,8 @@ export class SilenceWatch {
       this.#silence = silence;
       passes.wake();
     }
-    unawaited(this.#leaderTerm.outages.failover.tick(overdue));
+    // Time alone can end a fence, and a failover that has failed is tried again.
+    this.#leaderTerm.outages.failover.wake();
     this.#placeAgain([...overdue].flatMap(([shard, served]) => (served === 'never' ? shard : [])));
     const blamed = this.#leaderTerm.outages.blamed(overdue);
     for (const suspect of this.#leaderTerm.outages.unresponsive.takeDue(blamed, nowMs)) this.#evict(suspect);

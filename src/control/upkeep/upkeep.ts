@@ -6,7 +6,7 @@ import { proofAfterClose, type LeaseOver } from '../leases/proofs-of-death.ts';
 import { longLeasesEntry } from '../leases/long-leases.ts';
 import type { LeaderTerm } from '../leader-term.ts';
 import type { ControlOptions } from '../options.ts';
-import { isLarge } from '../outages/failover.ts';
+import { isLarge } from '../outages/large.ts';
 import { brokersToForget } from './forget.ts';
 import { dueMinimums } from './minimums.ts';
 import { UpkeepProposals } from './proposals.ts';

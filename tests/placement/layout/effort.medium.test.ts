@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { countingSteps } from '../support/steps.ts';
 import { drawCluster } from '../../../bench/support/planner/random-clusters.ts';
-import { layout, withPulses, type ComputedLayout } from '../../../placement/layout/index.ts';
+import { layout, type ComputedLayout } from '../../../placement/layout/index.ts';
 import { WhatIfCluster } from '../../../placement/what-if/cluster.ts';
 import { parseClusterFile } from '../../../src/cluster-file/index.ts';
 import { scaled } from '../../support/scale.ts';
@@ -45,18 +46,9 @@ describe('a search without steps', () => {
   });
 });
 
-it('a cluster whose caps cannot be met is cut off by default, which saves work', () => {
-  const run = (locks: object) => {
-    let pulses = 0;
-    return {
-      made: withPulses(
-        () => pulses++,
-        () => layout(drawn(200, 5), undefined, locks),
-      ),
-      pulses,
-    };
-  };
-  const [bounded, whole] = [run({}), run({ mostSteps: Infinity })];
-  expect([isCutOff(bounded.made), isCutOff(whole.made)]).toEqual([true, false]);
-  expect(bounded.pulses).toBeLessThan(0.7 * whole.pulses);
+it('a cluster whose caps cannot be met is cut off by default, which saves work', async () => {
+  const run = (locks: object) => countingSteps(() => layout(drawn(200, 5), undefined, locks));
+  const [bounded, whole] = [await run({}), await run({ mostSteps: Infinity })];
+  expect([isCutOff(bounded.result), isCutOff(whole.result)]).toEqual([true, false]);
+  expect(bounded.steps).toBeLessThan(0.7 * whole.steps);
 });

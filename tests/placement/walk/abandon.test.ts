@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import type { StepName } from '../../../placement/model/index.ts';
-import { advanceMove, type Pass } from '../../../placement/walk/index.ts';
+import type { Pass } from '../../../placement/walk/index.ts';
+import { advanceMove } from '../../../placement/walk/moves.ts';
 import { staged } from '../../support/rows.ts';
 import { DOWN, DRAINING, joining, MODE, passOver, type Scene } from '../support/scene.ts';
 

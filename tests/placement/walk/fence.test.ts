@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest';
 import { canCutOver, isNearEnough } from '../../../placement/walk/fence.ts';
 import type { Move, Reports, ShardReport } from '../../../placement/model/index.ts';
-import { advanceMove, Cluster, Pass } from '../../../placement/walk/index.ts';
+import { Cluster, Pass } from '../../../placement/walk/index.ts';
+import { advanceMove } from '../../../placement/walk/moves.ts';
 import { staged } from '../../support/rows.ts';
 import { assignment, broker, NO_REPORTS, resource, snapshot } from '../support/rows.ts';
 import { DOWN, passOver } from '../support/scene.ts';

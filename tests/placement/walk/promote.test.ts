@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { byRule, mayLead, place, promote, vacancies } from '../../../placement/walk/index.ts';
+import { byRule } from '../../../placement/walk/index.ts';
+import { mayLead, place, promote, vacancies } from '../../../placement/walk/promote.ts';
 import { staged } from '../../support/rows.ts';
 import { aimAt, brokersOf, DOWN, DRAINING, joining, passOver, SHARD, type Scene } from '../support/scene.ts';
 

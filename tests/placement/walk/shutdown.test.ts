@@ -17,7 +17,7 @@ function successors(scene: Scene, aims: AimRow[] = []): (string | null)[] {
     row: { replicas: THREE, ...scene.row },
     brokers: { b1: STOPPING, ...scene.brokers },
   });
-  handOverForShutdown(pass, aims);
+  handOverForShutdown(pass, 'brokers', aims);
   return pass.steps.map(({ to }) => to);
 }
 
@@ -66,14 +66,14 @@ it('a stopping broker follows the aim of a layout made in the same pass', () => 
 it('a stopping broker leaves a shard alone that already has a step in the pass', () => {
   const { pass, row } = passOver({ brokers: { b1: STOPPING } });
   startMove(pass, row, joining(), byRule('test', ''));
-  handOverForShutdown(pass, []);
+  handOverForShutdown(pass, 'brokers');
   expect(pass.steps).toHaveLength(1);
 });
 
 it('a stopping broker starts its hand-overs in shard order, up to 500 in flight', () => {
   const others = Array.from({ length: 510 }, (_, n) => other(510 - n, ['b1', 'b2']));
   const { pass } = passOver({ row: { move: staged() }, others, brokers: { b1: STOPPING } });
-  handOverForShutdown(pass, []);
+  handOverForShutdown(pass, 'brokers');
   expect(pass.steps).toHaveLength(499);
   expect(pass.steps.at(-1)).toMatchObject({ shard: 'stream:s/499', reason: 'shutdown', copies: false });
 });
@@ -98,7 +98,7 @@ describe('stopping workers', () => {
       }),
     );
     const pass = new Pass(cluster, 0, NO_REPORTS);
-    handOverForShutdown(pass, aims);
+    handOverForShutdown(pass, 'workers', aims);
     return pass.steps.map(({ shard, from, to }) => [shard, from!, to!]);
   }
 

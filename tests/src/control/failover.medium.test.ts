@@ -1,6 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { LAYOUT_PATIENCE_MS } from '../../../src/control/passes/interim-passes.ts';
-import { DEFAULT_BROKER_TIMINGS, InlinePlanner, type PlannerHost } from '../../../src/control/index.ts';
+import {
+  DEFAULT_BROKER_TIMINGS,
+  InlinePlanner,
+  type OpenPlan,
+  type PlannerHost,
+} from '../../../src/control/index.ts';
+import { simulate, type Assignment } from '../../../placement/index.ts';
+import { exportCluster } from '../../../src/cluster-file/index.ts';
+import { parseEvents } from '../../../src/cluster-file/library.ts';
+import { drained } from '../../support/drained.ts';
 import { Conditions } from '../../../src/views/index.ts';
 import { shardChecks } from '../../../src/health/shards.ts';
 import { BrokerWorld } from '../../support/worlds/broker-world.ts';
@@ -8,28 +16,31 @@ import { RawBroker } from '../../support/clients/raw-broker.ts';
 import { resource } from '../../support/rows.ts';
 
 const SHARDS = 24;
-const HALF_A_HEARTBEAT_MS = DEFAULT_BROKER_TIMINGS.heartbeatMs / 2;
 const MESSAGES_MS = 50;
-const BOUND_MS = LAYOUT_PATIENCE_MS + DEFAULT_BROKER_TIMINGS.heartbeatMs;
+/** How long a fence waits for the passes, and a tick. */
+const BOUND_MS = 2_000 + DEFAULT_BROKER_TIMINGS.heartbeatMs;
 
 /** Four brokers that serve, and a planner that the test can spoil. A slow plan is as old as its delay. */
-async function started() {
+async function started(spoiled = '') {
   const w = new BrokerWorld({});
   const { view } = w.quorum.machine;
   const fault = { kind: 'none', when: (): boolean => true, end: (): void => {} };
+  async function spoil(call: string, ask: () => Promise<OpenPlan>): Promise<OpenPlan> {
+    const kind = fault.when() && call === spoiled ? fault.kind : 'none';
+    if (kind === 'throws') throw new Error('the flow has a negative cycle\n    at solve');
+    const open = await ask();
+    if (kind === 'is slow') await new Promise<void>((resolve) => (fault.end = resolve));
+    return open;
+  }
   class Spoiled extends InlinePlanner {
-    override plan: PlannerHost['plan'] = async (input) => {
-      const kind = fault.when() ? fault.kind : 'none';
-      if (kind === 'throws') throw new Error('the flow has a negative cycle\n    at solve');
-      const open = await super.plan(input);
-      if (kind === 'is slow') await new Promise<void>((resolve) => (fault.end = resolve));
-      return open;
-    };
+    override plan: PlannerHost['plan'] = (input) => spoil('plan', () => super.plan(input));
+    override layOut: PlannerHost['layOut'] = (input) => spoil('layOut', () => super.layOut(input));
   }
   const { node, control, process } = await w.node('n1', new Spoiled(view));
   await w.node('n2', new Spoiled(view));
   w.quorum.elect('n1');
-  const [victim] = ['b1', 'b2', 'b3', 'b4'].map((id) => w.broker(id));
+  const brokers = new Map(['b1', 'b2', 'b3', 'b4'].map((id) => [id, w.broker(id)]));
+  const victim = brokers.get('b1');
   await w.write({ type: 'createResource', resource: resource('orders', SHARDS, { replicationFactor: 3 }) });
   const rows = () => view.assignments.list();
   const allServe = () => rows().filter(({ state }) => state === 'active').length === SHARDS;
@@ -37,9 +48,8 @@ async function started() {
   await w.advance(20_000);
   const isDown = () => view.brokers.get('b1')?.lifecycle === 'down';
   return {
-    ...{ w, view, victim, fault, control, node, rows, allServe, isDown },
+    ...{ w, view, brokers, victim, fault, control, node, rows, allServe, isDown },
     led: (id: string) => rows().filter(({ leader }) => leader === id).length,
-    hasty: () => rows().filter(({ decision }) => decision?.rule === 'without_layout').length,
     kill: async () => {
       victim?.process.kill();
       await w.until('b1 is down', isDown);
@@ -57,33 +67,31 @@ async function started() {
   };
 }
 
-describe.each(['throws', 'is slow'])('while the planner %s', (kind) => {
+describe.each([
+  ['plan', 'throws'],
+  ['plan', 'is slow'],
+  ['layOut', 'throws'],
+  ['layOut', 'is slow'],
+])('while `%s` of the planner %s', (call, kind) => {
   it.each(['before', 'after'])(
     'from %s a loss, shards get leaders in time, and end level later',
     async (from) => {
-      const { w, view, fault, kill, led, hasty, allServe, isDown, control } = await started();
+      const { w, view, fault, kill, led, allServe, isDown, control } = await started(call);
       Object.assign(fault, { kind }, from === 'after' && { when: isDown });
       await kill();
-      await w.advance(LAYOUT_PATIENCE_MS - 1);
-      expect(led('b1')).toBe(6);
-      await w.until(
-        'b1 leads nothing',
-        () => led('b1') === 0 && allServe(),
-        HALF_A_HEARTBEAT_MS + MESSAGES_MS,
-      );
-      expect(hasty()).toBe(6);
+      await w.until('b1 leads nothing', () => led('b1') === 0 && allServe(), MESSAGES_MS);
       expect(Math.max(...['b2', 'b3', 'b4'].map(led))).toBeLessThanOrEqual(9);
       fault.kind = 'none';
       fault.end();
       await w.advance(30_000);
-      expect(view.layout?.because.map(({ event }) => event)).toContain('leader_needed');
+      expect(view.events).toEqual([]);
       expect(['b2', 'b3', 'b4'].map(led)).toEqual([8, 8, 8]);
       expect([...control.stats.refused]).toEqual([]);
     },
   );
 
   it('a new Raft leader finds the shards that lost their leader before its term', async () => {
-    const { w, fault, cutOff, led } = await started();
+    const { w, fault, cutOff, led } = await started(call);
     fault.kind = kind;
     await cutOff();
     w.quorum.elect('n2');
@@ -91,7 +99,7 @@ describe.each(['throws', 'is slow'])('while the planner %s', (kind) => {
   });
 
   it('a new Raft leader waits for the lease of a broker that its predecessor gave up early', async () => {
-    const { w, fault, kill, led } = await started();
+    const { w, fault, kill, led } = await started(call);
     fault.kind = kind;
     await kill();
     w.quorum.elect('n2');
@@ -100,19 +108,8 @@ describe.each(['throws', 'is slow'])('while the planner %s', (kind) => {
     await w.until('b1 leads nothing', () => led('b1') === 0, 2_500 + BOUND_MS);
   });
 
-  it('a new Raft leader starts the wait again', async () => {
-    const { w, fault, cutOff, led } = await started();
-    fault.kind = kind;
-    await cutOff();
-    await w.advance(LAYOUT_PATIENCE_MS - 1);
-    w.quorum.elect('n2');
-    await w.advance(LAYOUT_PATIENCE_MS - 1);
-    expect(led('b1')).toBe(6);
-    await w.until('b1 leads nothing', () => led('b1') === 0, BOUND_MS - LAYOUT_PATIENCE_MS);
-  });
-
   it('a leader that restarts every second and never confirms loses its shards', async () => {
-    const { w, view, victim, fault, led } = await started();
+    const { w, view, victim, fault, led } = await started(call);
     const { storeId, starts } = view.brokers.get('b1')!;
     fault.kind = kind;
     victim?.process.kill();
@@ -127,7 +124,7 @@ describe.each(['throws', 'is slow'])('while the planner %s', (kind) => {
   });
 
   it('a fenced shard is cut over', async () => {
-    const { w, fault, rows, led, allServe } = await started();
+    const { w, fault, rows, led, allServe } = await started(call);
     const isFenced = () => rows().some(({ state }) => state === 'draining');
     Object.assign(fault, { kind, when: isFenced });
     w.broker('b5');
@@ -136,12 +133,15 @@ describe.each(['throws', 'is slow'])('while the planner %s', (kind) => {
   });
 
   it('health says so, until a pass succeeds', async () => {
-    const { w, fault, kill, health } = await started();
+    const { w, fault, kill, health } = await started(call);
     fault.kind = kind;
     await kill();
+    await w.advance(MESSAGES_MS);
     expect(await health()).toMatchObject({ ok: kind === 'is slow' });
     await w.advance(10_000);
-    expect((await health())?.detail.includes('a layout has been computed for')).toBe(kind === 'is slow');
+    expect((await health())?.detail.includes('a layout has been computed for')).toBe(
+      call === 'layOut' && kind === 'is slow',
+    );
     await w.advance(50_000);
     const says =
       kind === 'throws' ? /have failed for .* \(the flow has a negative cycle\)/ : /has not answered for/;
@@ -153,10 +153,18 @@ describe.each(['throws', 'is slow'])('while the planner %s', (kind) => {
   });
 });
 
-it('a layout that comes in time chooses every new leader', async () => {
-  const { w, kill, led, hasty } = await started();
-  await kill();
-  await w.until('b1 leads nothing', () => led('b1') === 0, 100);
-  await w.advance(2 * BOUND_MS);
-  expect(hasty()).toBe(0);
+it.each(['b1', 'b2', 'b3', 'b4'])('simulate predicts the leaders after the loss of %s', async (broker) => {
+  const { w, view, brokers, rows, allServe } = await started();
+  const file = drained(exportCluster(view, view.timeMs));
+  const { cluster } = simulate(file, {
+    events: parseEvents(JSON.stringify([{ down: broker }])),
+    maxPasses: 3,
+  }).phases[1]!;
+  const lost = new Set(file.assignments.flatMap(({ shard, leader }) => (leader === broker ? shard : [])));
+  const heirs = (all: readonly Assignment[]) =>
+    all.flatMap(({ shard, leader }) => (lost.has(shard) ? `${shard} ${leader}` : [])).sort();
+  brokers.get(broker)!.process.kill();
+  await w.until('others lead', () => rows().every(({ leader }) => leader !== broker) && allServe());
+  expect(lost.size).toBe(6);
+  expect(heirs(rows())).toEqual(heirs(cluster.assignments));
 });

@@ -4,7 +4,7 @@ import {
   DEFAULT_BROKER_TIMINGS,
   type ControlOptions,
   type OpenPlan,
-  type PlanInput,
+  type PassInput,
   type PlannerHost,
   type PlanSummary,
 } from '../../../src/control/index.ts';
@@ -83,7 +83,13 @@ export class HandLeader {
   usualPlan: HandPlan = {};
   planningMs = 0;
   /** For each plan: its input, and when it was asked for, in ms from the start. */
-  readonly planned: (PlanInput & { atMs: number })[] = [];
+  readonly planned: (PassInput & { atMs: number })[] = [];
+  /** While it is set, passes ask for a layout. Each layout is `nextLayout`, and clears it. */
+  needsLayout = false;
+  nextLayout: HandPlan | Error = {};
+  layoutMs = 0;
+  /** When each layout was asked for, in ms from the start. */
+  readonly laidOutAtMs: number[] = [];
   readonly questions: [kind: string, subject: unknown][] = [];
   onQuestion: () => unknown = () => null;
   /** The calls of `start`, `stop` and `close` that the planner got. */
@@ -112,11 +118,6 @@ export class HandLeader {
 
   get plannedAtMs(): number[] {
     return this.planned.map(({ atMs }) => atMs);
-  }
-
-  /** When the passes were planned that could compute a layout. */
-  get laidOutAtMs(): number[] {
-    return this.planned.filter((each) => !each.postponesLayout).map(({ atMs }) => atMs);
   }
 
   get warnings(): string[] {
@@ -195,8 +196,19 @@ export class HandLeader {
         if (this.planningMs > 0) await this.term.sleep(this.planningMs);
         const plan = this.plans.shift() ?? this.usualPlan;
         if (plan instanceof Error) throw plan;
-        const pending = { because: [], atMs: 0 };
-        return openPlan(given.postponesLayout ? { isPostponed: true, pending, ...plan } : plan);
+        return openPlan(
+          this.needsLayout ? { needsLayout: true, pending: { because: [], atMs: 0 }, ...plan } : plan,
+        );
+      },
+      layOut: async (input) => {
+        input();
+        this.laidOutAtMs.push(this.clock.now() - this.#beganAtMs);
+        if (this.layoutMs > 0) await this.term.sleep(this.layoutMs);
+        if (this.nextLayout instanceof Error) throw this.nextLayout;
+        this.needsLayout = false;
+        const open = openPlan(this.nextLayout);
+        const last = { layoutId: 1, vacancyKey: null, expiresAtMs: Infinity, awaitsWorkers: false };
+        return { ...open, summary: { ...open.summary, laidOut: { ...open.summary, last } } };
       },
     };
   }

@@ -158,27 +158,27 @@ describe('the trouble of the planner', () => {
   it('counts from the first of the failures in a row, and has the first line of the last error', async () => {
     l.planningMs = 100;
     await run(1_500, new Error('first'), new Error('second\n  at solve'), {}, new Error('third'));
-    expect(passes.results.trouble).toEqual({ forMs: 1_500, error: 'second' });
+    expect(passes.trouble).toEqual({ forMs: 1_500, error: 'second' });
     await l.advance(5_000);
-    expect(passes.results.trouble).toBeUndefined();
+    expect(passes.trouble).toBeUndefined();
     passes.wake();
     await l.advance(400);
-    expect(passes.results.trouble).toEqual({ forMs: 400, error: 'third' });
+    expect(passes.trouble).toEqual({ forMs: 400, error: 'third' });
   });
 
   it('begins when a plan has taken more than a minute', async () => {
-    expect(passes.results.trouble).toBeUndefined();
+    expect(passes.trouble).toBeUndefined();
     l.planningMs = 100_000;
     await run(60_000);
-    expect(passes.results.trouble).toBeUndefined();
+    expect(passes.trouble).toBeUndefined();
     await l.advance(1);
-    expect(passes.results.trouble).toEqual({ forMs: 60_001, error: null });
+    expect(passes.trouble).toEqual({ forMs: 60_001, error: null });
   });
 
   it('does not include the time that the entries of a plan take', async () => {
     l.isSlow = true;
     await run(70_000, steps(1));
-    expect(passes.results.trouble).toBeUndefined();
+    expect(passes.trouble).toBeUndefined();
   });
 });
 
@@ -293,13 +293,13 @@ describe('a pass', () => {
   it('fails, and proposes no further entry, once one of its entries has failed', async () => {
     l.onPropose = throwing(new Error('no quorum'));
     await run(0, steps(500));
-    expect([l.proposed.length, passes.results.trouble?.error]).toEqual([1, 'no quorum']);
+    expect([l.proposed.length, passes.trouble?.error]).toEqual([1, 'no quorum']);
   });
 
   it('fails if an entry was applied without a result for each row', async () => {
     l.onPropose = () => [];
     await run(0, steps(1));
-    expect(passes.results.trouble?.error).toBe('stream:s/0: the entry was applied without its result');
+    expect(passes.trouble?.error).toBe('stream:s/0: the entry was applied without its result');
   });
 
   it('proposes another entry as soon as any of the four in flight is applied', async () => {

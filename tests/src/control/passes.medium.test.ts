@@ -18,6 +18,8 @@ const SLICE = 250;
 /** Four entries of 100 rows in flight, and the slice that the fifth starts with. */
 const MOST_STEPS_TAKEN = 4 * 100 + SLICE;
 
+const NO_OUTAGES = { failover: { start() {}, wake() {}, close() {} }, serveFirst: { noteAnswered() {} } };
+
 /** Runs passes with a plan that the test provides, and a log that answers when the test says so. */
 class World {
   readonly #world = new SimWorld(1);
@@ -44,28 +46,31 @@ class World {
     this.fixture.write({ type: 'createResource', resource: replicated('new', SHARDS) });
     const clock = new SimProcess(this.#world, 'n1', { life: 1, driftPart: 0, wallOffsetMs: 0 }).clock;
     const inline = new InlinePlanner(this.fixture.state);
-    this.passes = new Passes({
-      clock,
-      state: this.fixture.state,
-      host: {
-        start: () => {},
-        stop: () => {},
-        close: async () => {},
-        fullPlan: async (from) => {
-          const made = await inline.fullPlan(from);
-          this.onPlanned();
-          return made;
+    this.passes = new Passes(
+      {
+        clock,
+        state: this.fixture.state,
+        host: {
+          start: () => {},
+          stop: () => {},
+          close: async () => {},
+          fullPlan: async (from) => {
+            const made = await inline.fullPlan(from);
+            this.onPlanned();
+            return made;
+          },
+          ask: (kind, subject, from) => inline.ask(kind, subject, from),
+          plan: (from) => this.#plan(from),
         },
-        ask: (kind, subject, from) => inline.ask(kind, subject, from),
-        plan: (from) => this.#plan(from),
+        log: QUIET,
+        nowMs: () => input().nowMs,
+        reports: () => input().reports,
+        propose: async (command) => (command.type === 'placement' ? this.#propose(command) : null),
+        stats: this.stats,
+        pace: new Pace({ clock, timings: DEFAULT_BROKER_TIMINGS }, { latestMs: 0 }),
       },
-      log: QUIET,
-      nowMs: () => input().nowMs,
-      reports: () => input().reports,
-      propose: async (command) => (command.type === 'placement' ? this.#propose(command) : null),
-      stats: this.stats,
-      pace: new Pace({ clock, timings: DEFAULT_BROKER_TIMINGS }, { latestMs: 0 }),
-    });
+      () => NO_OUTAGES,
+    );
   }
 
   async prepare(): Promise<void> {

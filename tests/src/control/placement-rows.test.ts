@@ -98,24 +98,17 @@ describe('the entries of a pass', () => {
   const S0 = 'stream:s/0';
   const layout = (...because: Cause[]) => ({ header: layoutHeader({ because }), answers: 3 });
 
-  async function entries(plan: HandPlan, change = (_state: HandState): unknown => null) {
+  async function entries(plan: HandPlan) {
     const state = new HandState();
     state.shards(2, ['b2', 'b1']);
-    change(state);
     const all = [];
     for await (const entry of generateEntries(openPlan(plan), state.view)) all.push(entry);
     return all;
   }
 
-  it.each([
-    ['a drain', 'broker_drained', 2, ['layout', 'placement']],
-    ['a failover', 'broker_down', 2, ['placement', 'layout']],
-    ['a failover while a shard is not placed', 'broker_down', 3, ['layout', 'placement']],
-  ] as const)('for %s come in a safe order', async (_, event, shards, order) => {
-    const plan = { decided: layout({ event: 'rebalance' }, { event }), writes: [stepOf(S0)] };
-    expect((await entries(plan, (state) => state.stream('s', shards))).map(({ type }) => type)).toEqual(
-      order,
-    );
+  it('have the layout before the steps', async () => {
+    const plan = { decided: layout({ event: 'broker_down' }), writes: [stepOf(S0)] };
+    expect((await entries(plan)).map(({ type }) => type)).toEqual(['layout', 'placement']);
   });
 
   it('number the parts of a layout from zero, and only the last has the header', async () => {

@@ -1,24 +1,11 @@
-import { withPulses } from '../../../../placement/layout/index.ts';
 import type { CliEnvironment } from '../environment.ts';
 
-/** Runs the planner. On a terminal, a line says each second that its search goes on. */
-export function withProgress<T>(
-  { status, clock }: Pick<CliEnvironment, 'status' | 'clock'>,
-  plan: () => T,
-): T {
-  if (status === null) return plan();
-  const beganMs = clock.now();
-  let steps = 0;
-  let shownSeconds = 0;
+/** Runs the planner. On a terminal, a line says so meanwhile, since a large cluster takes seconds. */
+export function withProgress<T>({ status }: Pick<CliEnvironment, 'status'>, plan: () => T): T {
+  status?.('planning');
   try {
-    return withPulses(() => {
-      steps++;
-      const seconds = Math.floor((clock.now() - beganMs) / 1_000);
-      if (seconds > shownSeconds)
-        status(`planning for ${seconds} s: ${steps.toLocaleString('en-US')} steps of the search`);
-      shownSeconds = seconds;
-    }, plan);
+    return plan();
   } finally {
-    if (shownSeconds > 0) status('');
+    status?.('');
   }
 }

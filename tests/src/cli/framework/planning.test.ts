@@ -1,21 +1,14 @@
 import { expect, it } from 'vitest';
 import { withProgress } from '../../../../src/cli/framework/output/planning.ts';
-import { topic } from '../../kafka/support/clusters.ts';
-import { on, planOf, times } from '../../kafka/support/plans.ts';
 
-const plan = () => planOf(topic('t', times(12, '1,2')), on('aaaa')).end;
-
-function linesAt(msPerStep: number): string[] {
+it('a terminal shows a line while the planner runs, and none afterwards, also if it throws', () => {
   const lines: string[] = [];
-  let nowMs = 0;
-  const terminal = { status: (line: string) => lines.push(line), clock: { now: () => (nowMs += msPerStep) } };
-  expect(withProgress(terminal as never, plan)).toEqual(plan());
-  return lines;
-}
-
-it('a slow plan shows its progress on a terminal, and clears the line', () => {
-  const lines = linesAt(500);
-  expect([lines[0], lines.at(-1)]).toEqual(['planning for 1 s: 2 steps of the search', '']);
+  const terminal = { status: (line: string) => void lines.push(line) };
+  expect(withProgress(terminal, () => [...lines])).toEqual(['planning']);
+  expect(() => withProgress(terminal, () => JSON.parse('{'))).toThrow(SyntaxError);
+  expect(lines).toEqual(['planning', '', 'planning', '']);
 });
 
-it('a quick plan shows no progress', () => expect(linesAt(0)).toEqual([]));
+it('the planner also runs without a terminal', () => {
+  expect(withProgress({ status: null }, () => 7)).toBe(7);
+});

@@ -28,7 +28,8 @@ describe('a leader that restarts every 3 s and never opens its shard', () => {
     const leader = row()?.leader ?? '';
     const { storeId, starts } = view.brokers.get(leader)!;
     brokers.get(leader)!.process.kill();
-    const begunMs = w.world.nowMs;
+    // Leases are counted in whole milliseconds.
+    const begunMs = Math.floor(w.world.nowMs);
     await w.advance(100);
     for (let n = 1; n <= 10 && row()?.leader === leader; n++) {
       const raw = await RawBroker.open(w, 'n1');

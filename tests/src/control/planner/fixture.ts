@@ -74,6 +74,7 @@ export function brokersOf(count: number): Broker[] {
 /** The planner's input in these tests. */
 export const input = () => ({
   nowMs: 1_000_000,
+  layouts: { last: null },
   reports: {
     shards: new Map(),
     leasedUntilMs: new Map(),
@@ -88,19 +89,20 @@ export interface Whole {
   readonly aims: readonly AimRow[];
 }
 
-export async function readAll({ summary, slices, aims: parts }: OpenPlan): Promise<Whole> {
+export async function readAll({ summary, slices, aims: parts, close }: OpenPlan): Promise<Whole> {
   const steps: Step[] = [];
   for await (const slice of slices) steps.push(...slice);
   const aims: AimRow[] = [];
   for await (const part of parts) aims.push(...part);
+  close?.();
   return { summary, steps, aims };
 }
 
 /** Returns a plain copy, to compare plans with getters. */
 export const plain = (made: object): unknown => JSON.parse(JSON.stringify(made));
 
-/** Makes a pass's plan and reads all its steps. */
-export const wholePlan = async (host: PlannerHost): Promise<Whole> => readAll(await host.plan(input));
+/** Makes a layout and reads all its steps. */
+export const wholePlan = async (host: PlannerHost): Promise<Whole> => readAll(await host.layOut(input));
 
 export function workerFor(f: Fixture, options: Partial<WorkerPlannerOptions> = {}): WorkerPlanner {
   return new WorkerPlanner(f.state, f.ring, { clock: createSystemClock(), log: SILENT_LOGGER, ...options });

@@ -248,7 +248,7 @@ describe('with approval', () => {
     const live = await waiting();
     lose(live, 'b1');
     expect(live.h.refused({ type: 'approveLayout', id: 1 }).message).toMatch(/^an event is about to replace/);
-    expect((await live.decide()).map(({ type }) => type)).toEqual(['placement', 'layout']);
+    expect((await live.decide()).map(({ type }) => type)).toEqual(['placement']);
     await live.pass();
     expect(live.steps.map(({ step }) => step)).toEqual(Array(12).fill('promote'));
     expect(live.h.state.layout).toMatchObject({

@@ -1,11 +1,13 @@
 import { expect } from 'vitest';
 import { withZeros } from '../../../../placement/layout/index.ts';
 import { isServing, type ClusterFile, type Plan, type Policy } from '../../../../placement/model/index.ts';
+import type { LastLayout } from '../../../../placement/plan/index.ts';
+import { Cluster, failOverAll, Pass, vacancies } from '../../../../placement/walk/index.ts';
 import { exportCluster } from '../../../../src/cluster-file/index.ts';
 import type { Command, PlacementRow } from '../../../../src/command/index.ts';
 import { OffsetBook } from '../../../../src/control/reports/offset-book.ts';
-import { InlinePlanner, type PlanInput } from '../../../../src/control/index.ts';
-import { generateEntries } from '../../../../src/control/placement-rows.ts';
+import { InlinePlanner, takeSnapshot, type PlanInput } from '../../../../src/control/index.ts';
+import { generateEntries, generateStepEntries } from '../../../../src/control/placement-rows.ts';
 import { CLUSTER_VERSIONS } from '../../../../src/version.ts';
 import { NO_REPORTS } from '../../../placement/support/rows.ts';
 import { drained } from '../../../support/drained.ts';
@@ -17,6 +19,8 @@ export class Live {
   /** Every step that was written. */
   readonly steps: PlacementRow[] = [];
   #planner = new InlinePlanner(this.h.state);
+  #last: LastLayout | null = null;
+  #needsLayout = false;
 
   constructor(file: ClusterFile, timeMs = 100_000) {
     const { brokers, resources, assignments, policy } = file;
@@ -51,9 +55,12 @@ export class Live {
     return { ...plan, levels: withZeros(plan.levels) };
   }
 
-  /** Returns the steps of an interim pass without writing them. */
-  async interimSteps() {
-    return (await this.#planner.interim('all', this.#input)).steps;
+  /** Returns the steps of a pass beside a late layout, without writing them. */
+  async stepsBesideLateLayout() {
+    const layouts = { last: null, delay: 'late' } as const;
+    return (
+      await Array.fromAsync((await this.#planner.plan(() => ({ ...this.#input(), layouts }))).slices)
+    ).flat();
   }
 
   export(): ClusterFile {
@@ -64,25 +71,42 @@ export class Live {
     this.h.ok({ type: 'setPolicy', expectedRevision: null, patch });
   }
 
-  /** Returns the entries of the next pass without writing them. */
+  /** Returns what the leader writes next, without writing it: a failover, a pass, or the layout that a pass has asked for. */
   async decide(): Promise<Command[]> {
-    const open = await this.#planner.plan(this.#input);
-    const entries: Command[] = [];
-    for await (const entry of generateEntries(open, this.h.state)) entries.push(entry);
-    return entries;
+    const { state } = this.h;
+    const { nowMs, reports } = this.#input();
+    const pass = new Pass(new Cluster(takeSnapshot(state, nowMs)), nowMs, reports);
+    failOverAll(pass, vacancies(pass));
+    if (pass.steps.length > 0) return Array.fromAsync(generateStepEntries([pass.steps], state));
+    for (let turns = 0; turns < 10; turns++) {
+      const isLayout = this.#needsLayout;
+      const open = await (isLayout
+        ? this.#planner.layOut(this.#input)
+        : this.#planner.plan(() => ({ ...this.#input(), layouts: { last: this.#last } })));
+      this.#last = open.summary.laidOut?.last ?? this.#last;
+      this.#needsLayout = open.summary.needsLayout === true;
+      const entries = await Array.fromAsync(generateEntries(open, state));
+      if (entries.length > 0 || !(isLayout || this.#needsLayout)) return entries;
+    }
+    throw new Error('passes keep asking for layouts that write nothing');
   }
 
-  /** Writes one pass, every row of which must be accepted. Returns whether it wrote anything. */
+  /** Writes a failover, a pass and its layout, every row of which must be accepted. Returns whether it wrote anything. */
   async pass(): Promise<boolean> {
-    const entries = await this.decide();
-    for (const entry of entries) {
-      const results = this.h.ok(entry);
-      if (entry.type !== 'placement') continue;
-      expect(results).toMatchObject(entry.rows.map(() => ({ result: 'accepted', detail: '' })));
-      this.steps.push(...entry.rows);
+    let hasWritten = false;
+    for (let isOver = false; !isOver;) {
+      const entries = await this.decide();
+      for (const entry of entries) {
+        const results = this.h.ok(entry);
+        if (entry.type !== 'placement') continue;
+        expect(results).toMatchObject(entry.rows.map(() => ({ result: 'accepted', detail: '' })));
+        this.steps.push(...entry.rows);
+      }
+      hasWritten ||= entries.length > 0;
+      isOver = !this.#needsLayout && !entries.some(({ rows }) => rows?.[0]?.step === 'promote');
     }
     this.actAsBrokers();
-    return entries.length > 0;
+    return hasWritten;
   }
 
   /** Runs passes until one writes nothing. No time passes. */
@@ -101,6 +125,8 @@ export class Live {
     expect(state.stateHash).toBe(stateHash);
     this.h.append('noop', new Uint8Array());
     this.#planner = new InlinePlanner(state);
+    this.#last = null;
+    this.#needsLayout = false;
   }
 
   /** Live leaders confirm, destinations are in sync at once, and fenced leaders report that they have drained. */

@@ -17,7 +17,9 @@ class Reader {
   readonly #slices: AsyncIterator<readonly Step[]>;
   readonly read: Step[] = [];
 
-  constructor({ slices }: OpenPlan) {
+  constructor({ slices, close }: OpenPlan) {
+    // This lets the thread take other jobs meanwhile, as it does while a pass is read.
+    close?.();
     this.#slices = slices[Symbol.asyncIterator]();
   }
 
@@ -72,7 +74,7 @@ describe('a plan that is read in slices from the worker thread', () => {
   const answered = (): Promise<unknown> => worker.ask('explain', 'stream:big/0', input);
 
   it('has at most two slices in the main thread', async () => {
-    const reader = new Reader(await worker.plan(input));
+    const reader = new Reader(await worker.layOut(input));
     await answered();
     expect(received).toBe(0);
     let used = 0;
@@ -87,7 +89,7 @@ describe('a plan that is read in slices from the worker thread', () => {
   });
 
   it('does not change when the state does', async () => {
-    const reader = new Reader(await worker.plan(input));
+    const reader = new Reader(await worker.layOut(input));
     await reader.next();
     f.write({ type: 'setDrain', broker: 'b00', drain: true });
     f.write({ type: 'deleteResource', kind: 'stream', name: 'big', expectedRevision: null });
@@ -100,7 +102,7 @@ describe('a plan that is read in slices from the worker thread', () => {
   });
 
   it('can be read while the worker makes a full plan or answers a question', async () => {
-    const reader = new Reader(await worker.plan(input));
+    const reader = new Reader(await worker.layOut(input));
     await reader.next();
     const inline = new InlinePlanner(f.state);
     f.write({ type: 'setDrain', broker: 'b00', drain: true });
@@ -113,7 +115,7 @@ describe('a plan that is read in slices from the worker thread', () => {
   });
 
   it('rejects when the leader term ends between two slices; the next term makes a new plan', async () => {
-    const reader = new Reader(await worker.plan(input));
+    const reader = new Reader(await worker.layOut(input));
     await reader.next();
     worker.stop();
     await expect(reader.rest()).rejects.toMatchObject({ code: 'no_leader' });
@@ -123,7 +125,7 @@ describe('a plan that is read in slices from the worker thread', () => {
   });
 
   it('rejects when its thread dies between two slices; a new thread makes the next plan', async () => {
-    const reader = new Reader(await worker.plan(input));
+    const reader = new Reader(await worker.layOut(input));
     await reader.next();
     await threads.at(-1)?.terminate();
     await expect(reader.rest()).rejects.toThrow(/thread ended/);
@@ -132,7 +134,7 @@ describe('a plan that is read in slices from the worker thread', () => {
   });
 
   it('rejects once the worker has made another plan', async () => {
-    const reader = new Reader(await worker.plan(input));
+    const reader = new Reader(await worker.layOut(input));
     await reader.next();
     expect(await wholePlan(worker)).toEqual(expected);
     await expect(reader.rest()).rejects.toThrow(/a newer plan has replaced/);

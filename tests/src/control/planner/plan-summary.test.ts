@@ -24,9 +24,7 @@ describe('the summary of a plan', () => {
       conflicts: [],
     };
     const result = { ...rest, steps, findings, waiting: [row('stream:s/3', 'no_room')] };
-    // The findings are counted once, and a pass must not add to that count.
-    summarizePass(result);
-    const { waiting, unplaceable, ...figures } = summarizePass(result);
+    const { waiting, unplaceable, ...figures } = summarizePass({ result, needsLayout: false });
     expect([...waiting]).toEqual([
       ['no_room', { count: 3, first: a }],
       ['settling', { count: 1, first: b }],

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { withPulses } from '../../../../placement/layout/index.ts';
+import { countingSteps } from '../../../placement/support/steps.ts';
 import { workerLabel } from '../../../../placement/model/broker/workers.ts';
 import { TIMES } from '../../../../placement/service/times.ts';
 import { parseClusterFile } from '../../../../src/cluster-file/index.ts';
@@ -66,13 +66,8 @@ describe('workers that join beside a stream', () => {
   it('cost no search among its shards, and approve nothing', async () => {
     const { live, h, passes, ownedBy } = await besideLopsidedStream();
     const countSteps = async () => {
-      let steps = 0;
       h.timeMs += 10_000;
-      await withPulses(
-        () => steps++,
-        () => live.pass(),
-      );
-      return steps;
+      return (await countingSteps(() => live.pass())).steps;
     };
     h.register('w3', { labels });
     const ofWorker = await countSteps();
@@ -185,10 +180,11 @@ it('discarded moves of a service do not return when the layout expires', async (
   for (const id of ['w3', 'w4', 'w5']) h.register(id, { labels });
   crash('w1');
   await passes();
-  const { id, expiresAtMs } = h.state.layout!;
-  expect(expiresAtMs).not.toBeNull();
+  const header = { ...h.state.layout!, expiresAtMs: h.timeMs + 60_000 };
+  const { id } = header;
+  h.ok({ type: 'layout', part: 0, aims: [], last: { header, answers: 0 } });
   h.ok({ type: 'discardLayout', id });
-  h.timeMs = expiresAtMs!;
+  h.timeMs = header.expiresAtMs;
   await passes();
   expect(h.state.layout).toMatchObject({ id, discarded: true });
 });
@@ -242,7 +238,7 @@ it.each([
   h.ok({ type: 'createResource', resource: resource('new', 3, { replicationFactor: 1 }) });
   const placedAfter = async (ms: number) => {
     h.timeMs += ms;
-    return (await live.interimSteps()).filter(({ step }) => step === 'place').length;
+    return (await live.stepsBesideLateLayout()).filter(({ step }) => step === 'place').length;
   };
   expect([await placedAfter(3_000), await placedAfter(10_000)]).toEqual(placed);
 });

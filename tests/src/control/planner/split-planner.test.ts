@@ -11,12 +11,13 @@ const IDLE_MS = 120_000;
 
 let clock: VirtualClock;
 let threads: HandThread[];
+let state: HandState;
 let planner: SplitPlanner;
 
 beforeEach(() => {
   clock = new VirtualClock({ thorough: true });
   threads = [];
-  const state = new HandState('b1');
+  state = new HandState('b1');
   const spawn = () => threads[threads.push(new HandThread()) - 1]!.worker;
   planner = new SplitPlanner(state.view, state.ring, { clock, log: QUIET, spawn });
   planner.start();
@@ -32,13 +33,12 @@ async function answer(thread: number, value: unknown): Promise<void> {
 }
 
 it.each([
+  ['a layout', () => planner.layOut(input)],
   ['a whole plan', () => planner.fullPlan(input)],
   ['an explanation', explain],
   ['a price', () => planner.ask('preview', {}, input)],
-])('a pass and a cancellation do not wait for %s that is being made', async (name, read) => {
+])('a pass and a cancellation do not wait for %s that is being made', async (_, read) => {
   const reading = outcomeOf<unknown>(read());
-  // A plan begins with the findings that the thread of the passes remembers.
-  if (name === 'a whole plan') await answer(0, null);
   await clock.settle();
   const pass = outcomeOf(planner.plan(input));
   await answer(0, { plan: 1, summary: { steps: 7 } });
@@ -49,7 +49,26 @@ it.each([
   expect(reading).toStrictEqual({});
 });
 
-it('the thread for reads starts with the first, and ends two minutes after the last has been answered', async () => {
+it('an explanation does not wait for a layout', async () => {
+  outcomeOf(planner.layOut(input));
+  const read = outcomeOf(explain());
+  await answer(2, 'why');
+  expect(read).toEqual({ value: 'why' });
+});
+
+it('a layout goes ahead of the prices that wait, and none begins until it has been read', async () => {
+  for (let n = 0; n < 2; n++) outcomeOf(planner.ask('preview', {}, input));
+  await clock.settle();
+  const layout = outcomeOf(planner.layOut(input));
+  await answer(1, 'a price');
+  await answer(1, { plan: 1, summary: {} });
+  expect(threads[1]!.kinds).toEqual(['reset', 'part', 'question', 'layOut']);
+  layout.value?.close?.();
+  await clock.settle();
+  expect(threads[1]!.kinds.at(-1)).toBe('question');
+});
+
+it('the thread for reads starts with the first, and has no rows from two minutes after the last', async () => {
   expect(running()).toEqual([true]);
   void explain();
   await answer(1, null);
@@ -60,16 +79,27 @@ it('the thread for reads starts with the first, and ends two minutes after the l
   await clock.advance(2 * IDLE_MS);
   await answer(1, null);
   expect(slow).toEqual({ value: null });
-  expect(running()).toEqual([true, true]);
+  expect(threads[1]!.kinds).toEqual(['reset', 'part', 'question', 'question', 'question']);
   await clock.advance(IDLE_MS);
-  expect(running()).toEqual([true, false]);
+  expect(threads[1]!.kinds.slice(5)).toEqual(['reset']);
 
   outcomeOf(explain());
   await clock.settle();
-  expect(threads[2]!.kinds).toEqual(['reset', 'part', 'question']);
+  expect(threads[1]!.kinds.slice(6)).toEqual(['reset', 'part', 'question']);
 });
 
-it('both threads end with the leader term, and a later read starts none', async () => {
+it('a thread on demand gets changes only before its next job', async () => {
+  void explain();
+  await answer(1, null);
+  state.broker('b2');
+  await clock.settle();
+  expect(threads.map(({ kinds }) => kinds.at(-1))).toEqual(['part', 'question']);
+  outcomeOf(explain());
+  await clock.settle();
+  expect(threads[1]!.kinds.slice(3)).toEqual(['part', 'question']);
+});
+
+it('all threads end with the leader term, and a later read starts none', async () => {
   const open = outcomeOf(explain());
   await clock.settle();
   planner.stop();
@@ -80,15 +110,20 @@ it('both threads end with the leader term, and a later read starts none', async 
 });
 
 it("reads whose threads keep dying go to the thread of the passes, and not to Raft's", async () => {
-  outcomeOf(explain());
-  for (const thread of [1, 2, 3]) threads[thread]!.emit('exit', 1);
+  for (const thread of [1, 2, 3]) {
+    outcomeOf(explain());
+    threads[thread]!.emit('exit', 1);
+  }
   const read = outcomeOf(explain());
   await answer(0, 'from the thread');
   expect(read).toEqual({ value: 'from the thread' });
 });
 
-it('the findings about a shard come from the thread of the passes', async () => {
+it('the findings about a shard come from the thread of the layouts', async () => {
+  const layout = outcomeOf(planner.layOut(input));
+  await answer(1, { plan: 1, summary: {} });
+  layout.value?.close?.();
   const found = outcomeOf(planner.findingsOf('stream:s/0', input));
-  await answer(0, []);
-  expect([found, running()]).toEqual([{ value: [] }, [true]]);
+  await answer(1, ['no room']);
+  expect(found).toEqual({ value: ['no room'] });
 });

@@ -35,40 +35,19 @@ describe('WorkerPlanner', () => {
     expect(await wholePlan(worker)).toEqual(await wholePlan(inline));
   });
 
-  it('serves an interim pass and a question from the present rows in the middle of a layout, which stays the same', async () => {
+  it('decides the same pass beside a late layout as the inline planner, and shows the same stored plan', async () => {
     const f = new Fixture();
     const ids = brokersOf(6);
     f.importAll(ids, 1_100, (i) => [ids[i % 2]?.id ?? '', ids[2 + (i % 4)]?.id ?? '']);
-    // The thread starts only once all messages wait for it, so the layout cannot end before them.
-    const gate = new Int32Array(new SharedArrayBuffer(4));
-    const spawn = () => {
-      const path = JSON.stringify(new URL('../../../../src/control/planner/worker.ts', import.meta.url).href);
-      const code = `Atomics.wait(require('node:worker_threads').workerData, 0, 0);
-        import('tsx/esm/api').then(({ register }) => (register(), import(${path})));`;
-      return new Worker(code, { eval: true, workerData: gate });
-    };
-    const host = (worker = workerFor(f, { spawn }));
-    const inline = new InlinePlanner(f.state);
-    const sent = <T>(call: (read: typeof input) => Promise<T>) =>
-      new Promise<{ answer: Promise<T> }>((resolve) => {
-        const answer: Promise<T> = call(() => (resolve({ answer }), input()));
-      });
-    host.start();
-    const before = await wholePlan(inline);
-    const late = await sent((read) => host.plan(read));
     f.write({ type: 'createResource', resource: resource('more', 6, { replicationFactor: 3 }) });
-    const interim = await sent((read) => host.interim('all', read));
-    const asked = await sent((read) => host.ask('explain', 'stream:more/0', read));
-    Atomics.store(gate, 0, 1);
-    Atomics.notify(gate, 0);
-    expect((await interim.answer)?.steps.map(({ step }) => step)).toEqual(Array(6).fill('place'));
-    const first = await Promise.race([late.answer, asked.answer]);
-    expect(first).toEqual(await inline.ask('explain', 'stream:more/0', input));
-    expect(await readAll(await late.answer)).toEqual(before);
+    const host = (worker = workerFor(f));
+    const inline = new InlinePlanner(f.state);
+    const late = () => ({ ...input(), layouts: { last: null, delay: 'late' as const } });
+    host.start();
+    const pass = await readAll(await host.plan(late));
+    expect(pass.steps.map(({ step }) => step)).toEqual(Array(6).fill('place'));
+    expect(pass).toEqual(await readAll(await inline.plan(late)));
     expect(plain(await host.standingPlan(input))).toEqual(plain(await inline.standingPlan(input)));
-    expect(await host.standingSummary(input)).toEqual(await inline.standingSummary(input));
-    expect(await host.interim('all', input)).toBeNull();
-    expect(await wholePlan(host)).toEqual(await wholePlan(inline));
   });
 
   it('makes the same plans as the inline planner when the rows of a balanced cluster change', async () => {

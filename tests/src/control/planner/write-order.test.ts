@@ -14,12 +14,3 @@ it('new shards are written broker by broker, and other steps keep their places',
   const leaders = ordered.filter(({ step }) => step === 'place').map(({ next }) => next.leader);
   expect(leaders).toEqual(leaders.toSorted());
 });
-
-it('a failover is written before new shards, but not before a move that may make room for it', () => {
-  const placed = (name: string) =>
-    Array.from({ length: 100 }, (_, n) => stepOf(`stream:${name}/${n}`, { step: 'place' }));
-  const promotion = (n: number) => stepOf(`stream:small/${n}`, { step: 'promote' });
-  const steps = [...placed('a'), promotion(0), stepOf('stream:small/1'), ...placed('b'), promotion(2)];
-  const others = inWriteOrder(steps).flatMap(({ step }, at) => (step === 'place' ? [] : `${step} ${at}`));
-  expect(others).toEqual(['promote 0', 'stage 101', 'promote 102']);
-});

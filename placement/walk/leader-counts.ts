@@ -1,15 +1,14 @@
-import { splitShard, type Assignment } from '../model/index.ts';
+import { entryOf, splitShard, type Assignment } from '../model/index.ts';
 
 /** How many shards each broker leads, of each resource and in all. A failover in slices keeps its balance by them. */
 export class LeaderCounts {
   readonly #totals = new Map<string, number>();
   readonly #byResource = new Map<string, Map<string, number>>();
 
-  add({ shard, leader }: Pick<Assignment, 'shard' | 'leader'>): void {
-    const { resource } = splitShard(shard);
-    const counts = this.#byResource.get(resource) ?? new Map<string, number>();
-    this.#byResource.set(resource, counts.set(leader, (counts.get(leader) ?? 0) + 1));
-    this.#totals.set(leader, this.total(leader) + 1);
+  add({ shard, leader }: Pick<Assignment, 'shard' | 'leader'>, count = 1): void {
+    const counts = entryOf(this.#byResource, splitShard(shard).resource, () => new Map<string, number>());
+    counts.set(leader, (counts.get(leader) ?? 0) + count);
+    this.#totals.set(leader, this.total(leader) + count);
   }
 
   total(broker: string): number {

@@ -1,11 +1,17 @@
 import { describe, expect, it } from 'vitest';
-import type { Assignment, Broker, Reports, Resource } from '../../placement/index.ts';
-import { failover } from '../../placement/failover.ts';
-import { assignment, broker, NO_REPORTS, resource, snapshot } from './support/rows.ts';
-import { staged } from '../support/rows.ts';
-import { DOWN, other, reportsOf, snapshotOf } from './support/scene.ts';
+import type { Assignment, Broker, PlacementSnapshot, Reports, Resource } from '../../../placement/index.ts';
+import { failover as decideSlice, LeaderCounts } from '../../../placement/walk/index.ts';
+import { assignment, broker, NO_REPORTS, resource, snapshot } from '../support/rows.ts';
+import { staged } from '../../support/rows.ts';
+import { DOWN, other, reportsOf, snapshotOf } from '../support/scene.ts';
 
 const MODE = { untilMs: 9_000, reason: '' };
+
+function failover(rows: PlacementSnapshot, reports: Reports) {
+  const leaders = new LeaderCounts();
+  for (const row of rows.assignments) leaders.add(row);
+  return decideSlice(rows, reports, leaders).steps;
+}
 
 interface Scene {
   readonly b2?: Partial<Broker>;
@@ -30,8 +36,8 @@ it.each<[string, Scene, [b2: number, b3: number]]>([
     { row: { aim: { leader: 'b3', replicas: ['b3', 'b1', 'b2'], reason: 'balance' } } },
     [0, 6],
   ],
-  ['an ephemeral shard takes a copy that it has', { rules: { durable: false } }, [3, 3]],
-])('in a failover without a layout, %s', (_name, { b2, row, rules, reports }, led) => {
+  ['an ephemeral shard is left to the pass', { rules: { durable: false } }, [0, 0]],
+])('in a failover, %s', (_name, { b2, row, rules, reports }, led) => {
   const rows = snapshot({
     brokers: [broker('b1', { lifecycle: 'down' }), broker('b2', b2), broker('b3'), broker('b4')],
     resources: [resource('s', 100, { replicationFactor: 3, ...rules })],
@@ -44,7 +50,7 @@ it.each<[string, Scene, [b2: number, b3: number]]>([
   expect(steps).toHaveLength(led[0] + led[1]);
 });
 
-describe('without a layout', () => {
+describe('in a failover', () => {
   const fenced = { state: 'draining', move: staged({ step: 'fenced' }) } as const;
 
   it.each<[string, Parameters<typeof snapshotOf>[0], string[]]>([
@@ -65,15 +71,32 @@ describe('without a layout', () => {
     expect(failover(snapshotOf(scene), reportsOf(scene)).map(({ step }) => step)).toEqual(steps);
   });
 
-  it('promotions come in shard order, under a rule of their own', () => {
-    const rows = snapshotOf({ others: [2, 1].map((n) => other(n, ['b1', 'b2'])), brokers: { b1: DOWN } });
-    expect(failover(rows, NO_REPORTS).map(({ shard, why }) => `${shard} ${why.rule}`)).toEqual(
-      [0, 1, 2].map((n) => `stream:s/${n} without_layout`),
-    );
+  it.each([
+    [10, 'in_sync_copy'],
+    [9, 'without_layout'],
+  ])(
+    'promotions come in shard order, under the rule that asks version %i for a layout',
+    (clusterVersion, rule) => {
+      const rows = snapshotOf({ others: [2, 1].map((n) => other(n, ['b1', 'b2'])), brokers: { b1: DOWN } });
+      expect(
+        failover({ ...rows, clusterVersion }, NO_REPORTS).map(({ shard, why }) => `${shard} ${why.rule}`),
+      ).toEqual([0, 1, 2].map((n) => `stream:s/${n} ${rule}`));
+    },
+  );
+
+  it('a shard makes way for a later one that has only one heir', () => {
+    for (const only of ['b2', 'b3']) {
+      const scene = {
+        row: { replicas: ['b1', 'b2', 'b3'] },
+        others: [other(1, ['b1', only])],
+        brokers: { b1: DOWN },
+      };
+      expect(new Set(failover(snapshotOf(scene), NO_REPORTS).map(({ to }) => to)).size).toBe(2);
+    }
   });
 });
 
-it('a failover without a layout does not depend on the order of the copies', () => {
+it('a failover does not depend on the order of the copies', () => {
   const leader = (replicas: string[]) =>
     failover(snapshotOf({ row: { replicas }, brokers: { b1: DOWN } }), NO_REPORTS)[0]?.to;
   expect(leader(['b1', 'b2', 'b3'])).toBe(leader(['b1', 'b3', 'b2']));
