@@ -1,6 +1,6 @@
 import { stripVTControlCharacters } from 'node:util';
 import type { z } from 'zod';
-import { parseJsonFile } from '../../platform/encoding/json-file.ts';
+import { endOfString, parseJsonFile } from '../../platform/encoding/json-file.ts';
 import { invalid } from '../words.ts';
 
 /** The output of a tool as people paste it: among prompts and log lines, with any line ends and colours. */
@@ -74,12 +74,9 @@ export class Paste {
 /** Returns the offset just after the JSON object that begins at `from`, or `null` if the text ends first. */
 function endOfObject(text: string, from: number): number | null {
   let depth = 0;
-  let isInString = false;
   for (let at = from; at < text.length; at++) {
     const char = text[at];
-    if (isInString && char === '\\') at++;
-    else if (char === '"') isInString = !isInString;
-    else if (isInString) continue;
+    if (char === '"') at = endOfString(text, at);
     else if (char === '{') depth++;
     else if (char === '}' && --depth === 0) return at + 1;
   }

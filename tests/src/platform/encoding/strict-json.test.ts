@@ -22,6 +22,8 @@ test.each([
   ['{"a": 1, "a": 2}', 'the file, line 1: an object has the key "a" twice: leave one out'],
   ['{"a": [{"x": {"b": 1,\n"c": "{,", "b": 2}}]}', 'line 2: an object has the key "b" twice'],
   ['{"a": 1, "\\u0061": 2}', 'twice'],
+  ['{"a": "\\\\", "a": {"b": ":", "c": "\\":"}}', 'the key "a" twice'],
+  ['[{"__proto__": {}}]', 'the key "__proto__" which is not allowed'],
   ['{"labels": {"__proto__": "x"}}', 'the key "__proto__" which is not allowed'],
   ['{"a": ', 'the file is not JSON: line 1, column 7: it ends too early'],
   ['{\n  "a": 1,\n}', 'line 3, column 1: remove the comma before "}"'],
