@@ -80,7 +80,7 @@ export function reportOn(listing: Listing, options: BrokerOptions & Measured & R
       ...noteOn('maybe_partial', 'the listing is not of all topics, only of', partialTopics(listing)),
       ...inputNotes({ ...options, listing, brokers }),
       ...stateNotes(partitions, listing, brokers),
-      ...(load?.notes.filter(({ code }) => code !== 'load_uneven') ?? []),
+      ...(load?.notes().filter(({ code }) => code !== 'load_uneven') ?? []),
     ],
     whyNotLive: brokers.whyNotLive,
   };

@@ -113,13 +113,13 @@ function extractEntries(lines: readonly Line[], source: string): Entry[] {
   const header = above.findLast((line) => filled(line).length >= 3);
   const columns = (header && namedColumns(header)) ?? plainColumns(first);
   const rows = lines.slice(header === undefined ? above.length : above.indexOf(header) + 1);
-  return rows.flatMap((line) => {
-    const { cells, place } = line;
-    if (cells.join() === header?.cells.join()) return [];
+  const headerText = header?.cells.join();
+  return rows.flatMap(({ cells, place }) => {
+    if (cells.join() === headerText) return [];
     const [topic = '', partition = '', rate = ''] = [columns.topic, columns.partition, columns.rate].map(
       (i) => cells[i],
     );
-    if (filled(line).some((i) => i >= columns.width))
+    if (cells.some((cell, i) => i >= columns.width && cell !== ''))
       throw invalid(`${place} has too many cells: put a rate with a comma in quotes`);
     const number = PARTITION.test(partition) ? Number(partition.replace(',', '.')) : NaN;
     if (topic === '' || !Number.isInteger(number))
@@ -183,6 +183,8 @@ function detectDecimalMark(entries: readonly Entry[], delimiter: string): Mark {
 
 /** Parses a number with this decimal mark, or returns NaN. */
 function parseNumber(text: string, mark: Mark): number {
+  // Most rates are plain digits, and each rate is parsed several times.
+  if (/^\d+$/.test(text)) return Number(text);
   const plain = text.replaceAll(/(?<=\d)[\s'’](?=\d{3})/g, '');
   if (!NUMBERS[mark].test(plain)) return NaN;
   return Number(plain.replaceAll(mark === '.' ? ',' : '.', '').replace(',', '.'));

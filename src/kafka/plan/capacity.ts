@@ -131,7 +131,9 @@ export function checkedDiskUse(
     throw invalid(
       `the space on the disks cannot be checked, since the plan copies partitions of unknown size: ${listed([...unsized])}. List all log directories again, or leave those topics out with --exclude`,
     );
-  const fullest = Math.max(...bytesNow(all, sizes, undefined).values());
+  const grows = (id: number): boolean => peaks.get(id)!.peak > (now.get(id) ?? 0) * NOTABLE_GROWTH;
+  // This sum reads every partition again, and matters only if a broker grows notably.
+  const fullest = peaks.keys().some(grows) ? Math.max(...bytesNow(all, sizes, undefined).values()) : Infinity;
   const uses = ascending(peaks.keys()).map((id): DiskUse => {
     const use = {
       id,
@@ -143,7 +145,7 @@ export function checkedDiskUse(
     };
     const disk = disks?.get(id);
     if (use.capacity !== null) return { ...use, disk: null, limit: use.capacity };
-    const growsUnchecked = use.peak > Math.max(use.now * NOTABLE_GROWTH, fullest);
+    const growsUnchecked = grows(id) && use.peak > fullest;
     if (disk === undefined) return { ...use, disk: null, limit: Infinity, growsUnchecked };
     const stored = [...(onDisk?.get(id)?.values() ?? [])].reduce((total, size) => total + size, 0);
     return { ...use, disk, limit: stored + roomOn(disk, use.end <= use.now || !canWait.has(id)) };
@@ -266,8 +268,8 @@ function bytesNow(
   for (const [id, own] of onDisk ?? []) for (const size of own.values()) add(bytes, id, size);
   for (const partition of all) {
     const name = nameOf(partition);
-    for (const id of partition.replicas)
-      add(bytes, id, (sizes.get(name) ?? 0) - (onDisk?.get(id)?.get(name) ?? 0));
+    const size = sizes.get(name) ?? 0;
+    for (const id of partition.replicas) add(bytes, id, size - (onDisk?.get(id)?.get(name) ?? 0));
   }
   return bytes;
 }

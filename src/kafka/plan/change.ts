@@ -50,7 +50,7 @@ export function measureCost(changes: readonly Change[], sizes: Sizes | undefined
     const count = copiesOf(change);
     copies += count;
     if (changesLeader(change)) leaderChanges++;
-    bytes += count * (sizes?.get(nameOf(change.partition)) ?? 0);
+    if (count > 0) bytes += count * (sizes?.get(nameOf(change.partition)) ?? 0);
   }
   return {
     partitions: changes.length,

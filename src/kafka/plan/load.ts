@@ -26,12 +26,14 @@ export interface KafkaLoad {
   readonly byBroker: ReadonlyMap<number, number>;
   /** The busiest broker's load divided by its bound. */
   readonly ratio: number;
-  readonly notes: readonly Note[];
+  /** The notes are computed on request, because they look up every partition and a caller may show none. */
+  readonly notes: () => Note[];
 }
 
 export function measuresOf(partition: Partition, { sizes, loads }: Measured): Measures {
-  const load = loads?.get(nameOf(partition));
-  const size = sizes?.get(nameOf(partition)) ?? -1;
+  const name = nameOf(partition);
+  const load = loads?.get(name);
+  const size = sizes?.get(name) ?? -1;
   return {
     ...(load !== undefined && { load }),
     ...(size >= 0 && { sizeBytes: Math.min(Math.round(size), MAX_SIZE_BYTES) }),
@@ -71,12 +73,11 @@ export function measureLoad(
     policy: { ...DEFAULT_POLICY, loadTolerance },
   });
   if (ratios === null) return null;
-  const listed = new Set(names);
   const above = ratios.brokers.filter(({ ratio }) => (ratio ?? 0) > toleranceToRatio(loadTolerance));
   return {
     byBroker: new Map(ratios.brokers.map(({ broker, load }) => [Number(broker), load])),
     ratio: Math.round(1_000 * ratios.busiest.ratio) / 1_000,
-    notes: [
+    notes: () => [
       ...noteOn(
         'loads_missing',
         'partitions without a rate in --load count as idle',
@@ -85,7 +86,7 @@ export function measureLoad(
       ...noteOn(
         'loads_unknown',
         '--load has partitions that --topics lacks',
-        [...loads.keys()].filter((name) => !listed.has(name)).sort(),
+        [...new Set(loads.keys()).difference(new Set(names))].sort(),
       ),
       ...noteOn(
         'hot_partition',

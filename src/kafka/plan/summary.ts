@@ -168,7 +168,7 @@ export function summarisePlan(plan: Plan): Summary {
       ...collectNotes(plan, all, after),
       ...rackLossNotes(rackLossesBefore, rackLosses),
       ...growthNotes(plan.disks),
-      ...(loadAfter?.notes ?? []),
+      ...(loadAfter?.notes() ?? []),
     ],
   };
 }
