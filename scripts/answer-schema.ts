@@ -157,7 +157,7 @@ const OWN_FIELDS: Readonly<Record<string, readonly z.ZodObject[]>> = {
       neededOnly: kafkaRow.nullable().describe('the end without the optional copies'),
       deferred: kafkaCopies.nullable().describe('what the budget leaves for the next plan'),
       zonePolicy: z.string(),
-      prices: z.array(kafkaRow).describe('of the zone policies, if the racks differ in size'),
+      prices: z.array(kafkaRow).describe('of the chosen zone policy, if the racks differ in size'),
       rackLossesBefore: zoneFields.zoneLosses,
       ...kafkaRacks,
       notes: kafkaNotes,

@@ -26,7 +26,7 @@ export type { Copies } from './plan/causes.ts';
 export { DEFAULT_LOAD_TOLERANCE } from './plan/load.ts';
 export { planReassignment, putsRequestOff, type PlanOptions } from './plan/plan.ts';
 export { ONLY } from './plan/scope.ts';
-export { summarisePlan, type BrokerSummary, type Figures, type Price, type Summary } from './plan/summary.ts';
+export { summarisePlan, type BrokerSummary, type Figures, type Summary } from './plan/summary.ts';
 export { reportOn, type BrokerReport, type Report, type TopicReport } from './report.ts';
 export type { RatesInForce, RunEvent, RunOptions } from './run/context.ts';
 export { StageDone } from './run/ending/emptied-brokers.ts';

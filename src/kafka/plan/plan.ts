@@ -38,9 +38,6 @@ import {
 } from './capacity.ts';
 import type { RackOptions } from '../racks.ts';
 
-/** The most partitions for which a second plan is made, to show what the other zone policy would cost. */
-const MOST_PARTITIONS_TO_COMPARE = 50_000;
-
 export interface PlanOptions
   extends BrokerOptions, ScopeOptions, Measured, BatchLimits, Spending, CapacityOptions, RackOptions {
   /** Default: `zone`. */
@@ -79,11 +76,6 @@ export interface Plan extends Omit<Arrangement, 'places'>, Measured, RackOptions
   readonly elections: readonly Partition[];
   /** Whether the racks are uneven, so that the other zone policy might give a different plan. */
   readonly hasTrade: boolean;
-  /**
-   * The changes that the other zone policy would make. It is `null` unless `hasTrade`, and for a cluster that
-   * is too large to plan twice.
-   */
-  readonly otherPolicy: { readonly policy: RackPolicy; readonly changes: readonly Change[] } | null;
 }
 
 /**
@@ -174,14 +166,13 @@ function planScope(listing: Listing, brokers: Brokers, scope: Scope, options: Pl
   const { zonePolicy: policy = 'zone', only, sizes, loads, loadTolerance } = options;
   const all = partitionsOf(listing.topics);
   const spending = policyOf(options);
-  const setting = { brokers: withCordonedRemoved(brokers), spending, only, sizes };
-  const arrangement = arrange(all, scope, { ...setting, policy, loads, loadTolerance });
+  const setting = { brokers: withCordonedRemoved(brokers), policy, spending, only };
+  const arrangement = arrange(all, scope, { ...setting, sizes, loads, loadTolerance });
   const changes = withOrderedFollowers(all, arrangement, brokers, options.reorderFollowers === true);
   const notes = judgeLostRacks(changes, listing, scope.topics, brokers);
   checkBudgetIsKnown(changes, options);
   const changed = new Set(changes.map(({ partition }) => partition));
   const batches = divideIntoBatches(changes, brokers, options);
-  const other = policy === 'zone' ? 'broker' : 'zone';
   const hasTrade = only !== 'leaders' && brokers.demoted.size === 0 && hasUnevenRacks(brokers);
   const { places: _places, ...findings } = arrangement;
   return {
@@ -205,13 +196,6 @@ function planScope(listing: Listing, brokers: Brokers, scope: Scope, options: Pl
       ...scope.besideCordon.filter(({ replicas }) => !brokers.demoted.has(replicas[0]!)),
     ].filter((each) => needsElection(each) && !changed.has(each)),
     hasTrade,
-    otherPolicy:
-      hasTrade && all.length <= MOST_PARTITIONS_TO_COMPARE
-        ? {
-            policy: other,
-            changes: changesOf(arrange(all, scope, { ...setting, policy: other })),
-          }
-        : null,
   };
 }
 
@@ -253,10 +237,6 @@ function withKeptOrder(place: Change): Change {
 
 function isChange({ partition, to }: Change): boolean {
   return !isSameOrder(to, partition.replicas);
-}
-
-function changesOf({ places }: Arrangement): Change[] {
-  return places.map(withKeptOrder).filter(isChange);
 }
 
 function withOrderedFollowers(

@@ -1,5 +1,4 @@
-import { raisedLosses, worstLoss, type ZoneRisk } from '../../../placement/model/index.ts';
-import type { CopyCause } from '../../../placement/model/index.ts';
+import { worstLoss, type CopyCause } from '../../../placement/model/index.ts';
 import { withCordonedRemoved } from '../brokers.ts';
 import { measureBalance, type BrokerLevels, type Levels } from '../levels.ts';
 import { partitionsOf, type Note, type Partition, type RackPolicy } from '../model.ts';
@@ -39,19 +38,14 @@ export interface BrokerSummary extends Pick<BrokerLevels, 'id' | 'rack' | 'live'
   readonly peakBytes?: number;
 }
 
-/** The cost and the result of the plan under one zone policy. */
-export interface Price extends Cost, Pick<Figures, 'rackViolations'> {
+/** The cost and the result of the plan under its zone policy. */
+interface Price extends Cost, Pick<Figures, 'rackViolations'> {
   readonly policy: RackPolicy;
   /** The fewest and the most copies that any one broker ends with. */
   readonly fewestCopies: number;
   readonly mostCopies: number;
   /** How many partitions would refuse writes after the loss of the worst rack. */
   readonly withoutWrites: number;
-  /**
-   * Set only for the other policy: the worst rack whose loss would stop more partitions than under the chosen
-   * policy.
-   */
-  readonly rackRisk?: ZoneRisk;
 }
 
 /** The figures of a plan. `rackLosses` and `rackTrade` describe the cluster after the plan. */
@@ -74,17 +68,14 @@ export interface Summary extends RackFigures {
   readonly elections: number;
   readonly batches: readonly (Cost & Pick<Batch, 'kind' | 'need'>)[];
   readonly zonePolicy: RackPolicy;
-  /**
-   * The price of the chosen zone policy, and then that of the other if it was planned too. The list is empty
-   * unless the racks are uneven.
-   */
+  /** The price of the chosen zone policy, if the racks are uneven. `rackTrade` has an estimate for the other. */
   readonly prices: readonly Price[];
   readonly notes: readonly Note[];
 }
 
 /** Computes the figures of a plan, before and after. */
 export function summarisePlan(plan: Plan): Summary {
-  const { listing, brokers, scope, sizes, changes, otherPolicy, deferred } = plan;
+  const { listing, brokers, scope, sizes, changes, deferred } = plan;
   const all = partitionsOf(listing.topics);
   const planned = new Set(scope.topics.map(({ name }) => name));
   const among = [...brokers.targets, ...brokers.removed, ...brokers.demoted];
@@ -92,21 +83,6 @@ export function summarisePlan(plan: Plan): Summary {
   const atEnd = changed(all, changes);
   const after = measureBalance(atEnd, brokers, { sizes });
   const { rackLosses } = computeRackLosses(atEnd, plan);
-  const priceOf = (policy: RackPolicy, cost: Cost, end: readonly Partition[]): Price => {
-    const losses = (end === atEnd ? rackLosses : computeRackLosses(end, plan).rackLosses) ?? [];
-    const [rackRisk] = raisedLosses(rackLosses ?? [], losses);
-    const levels = end === atEnd ? after : measureBalance(end, brokers, { sizes });
-    const copies = levels.brokers.filter(({ id }) => brokers.targets.includes(id)).map((row) => row.copies);
-    return {
-      policy,
-      ...cost,
-      fewestCopies: Math.min(...copies),
-      mostCopies: Math.max(...copies),
-      rackViolations: levels.rackViolations?.length ?? null,
-      withoutWrites: worstLoss(losses),
-      ...(rackRisk && { rackRisk }),
-    };
-  };
   const cost = measureCost(changes, sizes);
   const loadBefore = measureLoad(all, among, plan);
   const loadAfter = loadBefore && measureLoad(atEnd, brokers.targets, plan);
@@ -147,20 +123,7 @@ export function summarisePlan(plan: Plan): Summary {
       ...measureCost(batch.changes, sizes),
     })),
     zonePolicy: plan.policy,
-    prices: plan.hasTrade
-      ? [
-          priceOf(plan.policy, cost, atEnd),
-          ...(otherPolicy
-            ? [
-                priceOf(
-                  otherPolicy.policy,
-                  measureCost(otherPolicy.changes, sizes),
-                  changed(all, otherPolicy.changes),
-                ),
-              ]
-            : []),
-        ]
-      : [],
+    prices: plan.hasTrade ? [priceOf(plan, cost, after, rackLosses)] : [],
     ...(rackLossesBefore && { rackLossesBefore }),
     ...(rackLosses && { rackLosses }),
     ...computeRackTrade(atEnd, { levels: after, rackLosses }, plan, plan.policy),
@@ -170,6 +133,18 @@ export function summarisePlan(plan: Plan): Summary {
       ...growthNotes(plan.disks),
       ...(loadAfter?.notes() ?? []),
     ],
+  };
+}
+
+function priceOf(plan: Plan, cost: Cost, after: Levels, losses: RackFigures['rackLosses'] = []): Price {
+  const copies = after.brokers.filter(({ id }) => plan.brokers.targets.includes(id)).map((row) => row.copies);
+  return {
+    policy: plan.policy,
+    ...cost,
+    fewestCopies: Math.min(...copies),
+    mostCopies: Math.max(...copies),
+    rackViolations: after.rackViolations?.length ?? null,
+    withoutWrites: worstLoss(losses),
   };
 }
 

@@ -13,10 +13,13 @@ describe('where Kafka differs from a cluster file', () => {
     expect(end.every((replicas) => replicas.includes(5))).toBe(true);
     expect(summary.prices).toMatchObject([
       { policy: 'zone', fewestCopies: 5, mostCopies: 10, rackViolations: 0 },
+    ]);
+    expect(summary.rackTrade?.other).toEqual({ zonePolicy: 'broker', mostCopies: 6, onFewerZones: 4 });
+    const traded = planOf(ON_THREE_RACKS, { ...on('aabbc'), zonePolicy: 'broker' });
+    expect(traded.summary.prices).toMatchObject([
       { policy: 'broker', fewestCopies: 6, mostCopies: 6, rackViolations: 4 },
     ]);
-    const traded = planOf(ON_THREE_RACKS, { ...on('aabbc'), zonePolicy: 'broker' });
-    expect(traded.summary.prices).toEqual(summary.prices.toReversed());
+    expect(traded.summary.rackTrade?.other).toEqual({ zonePolicy: 'zone', mostCopies: 10, onFewerZones: 0 });
     expect(traded.notes['fewer_racks']).toHaveLength(4);
   });
 

@@ -135,14 +135,18 @@ it("under broker, no balanced layout of a small topic loses fewer zones or lets 
   }
 });
 
-it('the table of policies never offers one that exposes more partitions without both numbers', () => {
+it('the summary never offers a policy that exposes more partitions without both numbers', () => {
   const listing = describeText(topic('t', times(6, '1,3,5')), 'min.insync.replicas=2');
-  const { summary } = planOf(listing, on('aabbcccc'));
-  const [own, other] = summary.prices.map(({ withoutWrites }) => withoutWrites);
-  expect([summary.rackTrade, own]).toEqual([undefined, 0]);
+  const withoutGain = planOf(listing, on('aabbcccc')).summary;
+  expect([withoutGain.rackTrade, withoutGain.prices[0]!.withoutWrites]).toEqual([undefined, 0]);
+  expect(summaryText(withoutGain, { wide: true })).not.toMatch(/zone.policy/);
+  expect(summaryText(withoutGain, { wide: false })).not.toMatch(/zone.policy/);
+
+  const { summary } = planOf(listing, on('aabbc'));
+  const planned = planOf(listing, { ...on('aabbc'), zonePolicy: 'broker' }).summary.prices[0]!;
   expect(summaryText(summary, { wide: true })).toMatch(
-    new RegExp(
-      `--zone-policy broker, the loss of rack c would stop the writes of ${other} partitions?, instead of 0`,
-    ),
+    /--zone-policy broker would leave.*\n.*would then stop the writes of about 2 partitions, instead of 0/,
   );
+  // The estimate rounds up, so it does not understate the risk here.
+  expect(planned.withoutWrites).toBe(1);
 });

@@ -5,8 +5,6 @@ import {
   type Copies,
   type Figures,
   type Note,
-  type Price,
-  type RackFigures,
   type Summary,
 } from '../../../kafka/index.ts';
 import { bytesText } from '../../../platform/text/byte-sizes.ts';
@@ -67,13 +65,6 @@ const BROKER_COLUMNS: readonly Column<BrokerSummary>[] = [
   },
 ];
 
-const PRICE_COLUMNS: readonly Column<Price>[] = [
-  { name: 'COPIES ON A BROKER', cell: ({ fewestCopies, mostCopies }) => `${fewestCopies} to ${mostCopies}` },
-  { name: 'RACK VIOLATIONS', cell: ({ rackViolations }) => rackViolations },
-  { name: 'NEW COPIES', cell: ({ copies }) => copies },
-  { name: 'SIZE', cell: ({ bytes }) => sizeText(bytes) },
-];
-
 /** The notes that warn of nothing. */
 const ASIDES: ReadonlySet<Note['code']> = new Set(['remote_ignored', 'broker_retired']);
 
@@ -95,8 +86,9 @@ interface TextOptions {
 export function summaryText(summary: Summary, { wide, out, connection }: TextOptions): string {
   const warnings = summary.notes.filter(({ code }) => !ASIDES.has(code));
   const more = `-o wide also shows each broker${summary.rackLosses ? ', and the loss of each rack' : ''}.`;
-  const policy =
-    summary.prices.length > 0 ? ' The racks differ in size, so it compares the zone policies too.' : '';
+  const policy = summary.rackTrade?.other
+    ? ' The racks differ in size, so it estimates the other zone policy too.'
+    : '';
   return [
     [...purposeLines(summary), ...costLines(summary)].join('\n'),
     effectLines(summary).join('\n'),
@@ -172,32 +164,15 @@ function details(summary: Summary): string[] {
     FIGURES.filter(([, key]) => figureOf(after, key) !== null),
   );
   const asides = noteLines(notes.filter(({ code }) => ASIDES.has(code)));
+  const exactPrice = summary.rackTrade?.other
+    ? [`note: to see the exact price, plan again with --zone-policy ${summary.rackTrade.other.zonePolicy}`]
+    : [];
   return [
     figures,
     filledTable(BROKER_COLUMNS, brokers),
     ...rackLossLines(summary, summary.rackLossesBefore),
-    pricesText(summary),
-    [...rackTradeLines(withPlannedAlternative(summary)), ...asides].join('\n'),
+    [...rackTradeLines(summary), ...exactPrice, ...asides].join('\n'),
   ];
-}
-
-/**
- * Returns the rack trade, with the other policy's planned figures in place of the estimate if it was planned
- * too.
- */
-function withPlannedAlternative({ rackTrade, prices: [own, planned] }: Summary): RackFigures {
-  if (!rackTrade?.other || own === undefined || planned === undefined) return rackTrade ? { rackTrade } : {};
-  const { withoutAppends: _estimate, zone: _zone, ...estimated } = rackTrade.other;
-  const risk = planned.withoutWrites > own.withoutWrites ? undefined : planned.rackRisk;
-  const { before = own.withoutWrites, after = planned.withoutWrites } = risk ?? {};
-  const other = {
-    ...estimated,
-    mostCopies: planned.mostCopies,
-    onFewerZones: planned.rackViolations ?? 0,
-    ...(risk && { zone: risk.zone }),
-    ...(after !== before && { withoutAppends: after }),
-  };
-  return { rackTrade: { ...rackTrade, withoutAppends: before, other } };
 }
 
 /** A table without the columns that no row has a value for. */
@@ -211,28 +186,6 @@ function filledTable<Row>(columns: readonly Column<Row>[], rows: readonly Row[])
 function changeText(before: string | number | null, after: string | number | null): string | null {
   if (before === null) return null;
   return before === after ? String(before) : `${before} -> ${after}`;
-}
-
-function pricesText({ prices, zonePolicy, rackTrade }: Summary): string {
-  if (prices.length === 0) return '';
-  const policy: Column<Price> = {
-    name: '--zone-policy',
-    cell: (price) => (price.policy === zonePolicy ? `${price.policy} (this plan)` : price.policy),
-  };
-  const heading = 'The racks differ in size, so even copies and separate racks may exclude each other:';
-  const hint =
-    prices.length === 1
-      ? ['For a cluster this large, plan again with the other policy to see its price.']
-      : [];
-  const [, other] = prices;
-  // The sentence is left out if a note on the other policy already has these figures.
-  const risk =
-    other?.rackRisk && !rackTrade?.other
-      ? [
-          `With --zone-policy ${other.policy}, the loss of rack ${other.rackRisk.zone} would stop the writes of ${counted(other.rackRisk.after, 'partition')}, instead of ${other.rackRisk.before}.`,
-        ]
-      : [];
-  return [heading, filledTable([policy, ...PRICE_COLUMNS], prices), ...risk, ...hint].join('\n');
 }
 
 function costLines(summary: Summary): string[] {
