@@ -332,17 +332,16 @@ export class Paths {
     const isTaken = this.isReached(b);
     const isCovered = isTaken && (cell === NONE || this.#mayGive(cell));
     const isReached = isCovered || (cell !== NONE && this.isReached(network.width + cell));
-    if (isReached && this.#leadsOnIn[from] === this.#search) return;
+    if (isReached) return;
     const major = this.#offers.major[group]!;
     const onward = major + network.cellStep(r, b, network.count[b]!);
     if (cell === NONE ? onward !== broker.major[b] : major !== this.#majorAt(b)) return;
     const minor = this.#offers.minor[group]! + network.problem.costs.at(b);
     if (minor !== this.#minorAt(b) || !isFree(network.problem, network.shardOf[position]!, b)) return;
     const reachesBroker = broker.compare(b, onward, minor) === 0;
-    if ((reachesBroker || isCovered) && (!isTaken || this.#leadsOnIn[b] === this.#search))
-      this.#leadsOnIn[from] = this.#search;
-    else if (!isCovered && cell !== NONE) this.#arcs.push(from, network.width + cell);
-    if (isReached) return;
+    // Only an arc to a new node counts as a way on. If that hides a path from a later search, the next phase finds it.
+    if (reachesBroker && !isTaken) this.#leadsOnIn[from] = this.#search;
+    else if (cell !== NONE) this.#arcs.push(from, network.width + cell);
     if (cell !== NONE) this.#reach(network.width + cell, position, network.count[b]!);
     if (!isTaken && reachesBroker) this.#reachBroker(b, position);
   }
