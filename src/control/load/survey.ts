@@ -5,7 +5,7 @@ import { inSlices, inTurns, nextTurn } from '../../platform/slices.ts';
 import type { AssignmentRow, StateView } from '../../state/index.ts';
 import type { LoadBook } from './book.ts';
 import { estimateMean, Noise, type Sample } from './noise.ts';
-import { sum, type Span } from './trend.ts';
+import { isBeyond, LEAST_FACTOR, sum, type Span } from './trend.ts';
 
 /**
  * A load that has changed by this small factor is written along with a larger change elsewhere, so that it
@@ -44,7 +44,8 @@ export async function survey(span: Span, sources: Sources): Promise<NewLoad[]> {
   for (const samples of await comparableSamples(span, sources)) {
     if (samples.length === MOST_COMPARED) await nextTurn(clock);
     const noise = new Noise(samples);
-    const cohorts = await inTurns(noise.cohorts(samples), clock);
+    const apart = await inTurns(noise.cohorts(samples), clock);
+    const cohorts = keepTheirShares(apart) ? [samples] : apart;
     const judge = (cohort: readonly ShardSample[]): void => {
       const stored = sum(cohort.map(({ row }) => row.load ?? 0));
       const total = noise.newTotal(cohort, stored, { ...span, factor: ALONG });
@@ -58,6 +59,20 @@ export async function survey(span: Span, sources: Sources): Promise<NewLoad[]> {
     await inSlices(cohorts, clock, judge, COHORTS_PER_SLICE);
   }
   return found.some(({ isDue }) => isDue) ? found : [];
+}
+
+/**
+ * Whether the cohorts have all changed by about the same factor as the largest cohort. A stored load is a
+ * measurement too, so its error sets a few shards apart for good. That error is too small to be written
+ * while the traffic is steady, and a rise or fall of all traffic must not make it count.
+ */
+function keepTheirShares(cohorts: readonly (readonly ShardSample[])[]): boolean {
+  const largest = cohorts.reduce((most, cohort) => (cohort.length > most.length ? cohort : most));
+  if (!largest[0]!.row.load) return false;
+  const factorOf = (cohort: readonly Sample[]): number =>
+    sum(cohort.map(({ mean }) => mean)) / sum(cohort.map(({ weight }) => weight));
+  const common = factorOf(largest);
+  return !cohorts.some((cohort) => isBeyond([factorOf(cohort)], common, LEAST_FACTOR));
 }
 
 /**

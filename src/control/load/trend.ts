@@ -15,6 +15,9 @@ export interface Span {
   readonly factor: number;
 }
 
+/** No span counts a change of load by less than this factor. */
+export const LEAST_FACTOR = 1.25;
+
 /**
  * The span of the last eight single reports. A burst that is shorter than a window touches at most seven
  * reports, so it cannot change all eight. The factor is the ratio between the two extremes of a noise of ±20
@@ -22,9 +25,9 @@ export interface Span {
  */
 const LATEST: Span = { ticks: 1, blocks: REPORTS_PER_WINDOW + 2, factor: 1.5 };
 /** A span of about 11 windows. */
-const RECENT: Span = { ticks: 8, blocks: 8, factor: 1.25 };
+const RECENT: Span = { ticks: 8, blocks: 8, factor: LEAST_FACTOR };
 /** The long spans, from 27 windows up to 7 hours by default. They measure batch jobs and rare requests. */
-const LONG = [32, 64, 128, 256, 512].map((ticks): Span => ({ ticks, blocks: 5, factor: 1.25 }));
+const LONG = [32, 64, 128, 256, 512].map((ticks): Span => ({ ticks, blocks: 5, factor: LEAST_FACTOR }));
 /** All spans, the shortest first. */
 export const SPANS = [LATEST, RECENT, ...LONG];
 

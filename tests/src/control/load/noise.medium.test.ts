@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { dice } from '../../../placement/support/random-cluster.ts';
 import { SEED } from '../../../placement/support/seed.ts';
 import { scaled } from '../../../support/scale.ts';
 import { requests, Service, type Traffic } from './service.ts';
@@ -50,6 +51,48 @@ describe('traffic whose shares stay as they were', () => {
     expect(service.writes).toBeGreaterThan(3);
     const scale = sum(service.stored) / sum(stored);
     service.stored.forEach((load, shard) => expect(load / stored[shard]!).toBeCloseTo(scale, 3));
+  });
+});
+
+describe(`twelve workers with 64 skewed shards and a noise of ±20 % (seed ${SEED})`, () => {
+  const usual = (shard: number) => 1_000 / (((shard * 27) % 64) + 3) ** 0.8;
+
+  /** Returns a settled service, and a function that runs it on while all traffic rises and falls by 70 %. */
+  async function inWaves(seed: number, waveSeconds: number) {
+    const roll = dice(2 * (SEED + seed));
+    const noise = () => 0.8 + roll(401) / 1_000;
+    const service = new Service(12, 64);
+    await service.run(5, (shard) => usual(shard) * noise());
+    const wave = (second: number) => 1 + 0.7 * Math.sin((2 * Math.PI * (second - 300)) / waveSeconds);
+    const run = (minutes: number, loadOf: (shard: number) => number) =>
+      service.run(minutes, (shard, second) => loadOf(shard) * wave(second) * noise());
+    return { service, run };
+  }
+
+  it.each([3_600, 9_000])('keep their shares and shards in a wave of %i s', async (waveSeconds) => {
+    const runs = Math.max(3, scaled(20));
+    const found = { distorted: 0, moved: 0 };
+    for (let seed = 0; seed < runs; seed++) {
+      const { service, run } = await inWaves(seed, waveSeconds);
+      const { moves, stored } = service;
+      await run(60, usual);
+      const factors = service.stored.map((load, shard) => load / stored[shard]!);
+      expect(factors, `seed ${seed}`).not.toContain(1);
+      if (Math.max(...factors) > 1.001 * Math.min(...factors)) found.distorted++;
+      if (service.moves > moves) found.moved++;
+    }
+    // Now and then the errors of two measurements add up to a quarter, which looks like a real shift.
+    expect(found.distorted).toBeLessThanOrEqual(Math.ceil(runs / 10));
+    expect(found.moved).toBeLessThanOrEqual(Math.floor(runs / 20));
+  });
+
+  it('store a real shift during a wave within three windows', async () => {
+    const { service, run } = await inWaves(0, 3_600);
+    await run(15, usual);
+    const { stored } = service;
+    await run(3, (shard) => usual(shard) * (shard === 5 ? 2.5 : 1));
+    const [shifted, other] = [5, 6].map((shard) => service.stored[shard]! / stored[shard]!);
+    expect(shifted! / other!).toBeGreaterThan(1.8);
   });
 });
 
