@@ -22,7 +22,7 @@ const RESTARTS = { shards: 12, leaders: 3, steps: 500_000 };
 /** The leaders that a restart chooses for some shards before its search begins. */
 type Fixed = ReadonlyMap<number, number>;
 
-/** The outcome of one search: the leader of each shard, and a rating. A lower rating is better. */
+/** The outcome of one search: the leader of each of the group's shards, and a rating. A lower rating is better. */
 interface Result {
   readonly fixed: Fixed;
   readonly leader: Int32Array;
@@ -39,7 +39,9 @@ export class LoadBalancer {
    */
   readonly #limit: number;
   readonly #aim: number;
-  /** The leaders before any hand-over. `#whole` has the shares at that time. */
+  /** The shards whose leadership may move within the group. */
+  readonly #shards: readonly number[];
+  /** The leaders of `#shards` before any hand-over. `#whole` has the shares at that time. */
   readonly #start: Int32Array;
   readonly #whole: Group;
 
@@ -49,7 +51,8 @@ export class LoadBalancer {
     this.#members = members;
     this.#limit = toleranceToRatio(tolerance);
     this.#aim = toleranceToRatio(AIM * tolerance);
-    this.#start = state.leader.slice();
+    this.#shards = members.flatMap((b) => state.totals[b]!.shards);
+    this.#start = this.#leaders();
     this.#whole = new Group(state, members);
   }
 
@@ -63,21 +66,25 @@ export class LoadBalancer {
     const choices = this.#otherLeaders();
     // Skip the restarts if nothing had to move, or if a shard without a leader is waiting for this layout.
     if (!this.#settle() || state.cluster.successors.size > 0) return;
+    const mayRestart = (): boolean => state.steps + this.#shards.length <= RESTARTS.steps;
+    if (!mayRestart()) return;
     let best = this.#result(new Map());
     const restart = (from: Int32Array, fixed: Fixed): void => {
-      if (state.steps + from.length > RESTARTS.steps) return;
+      if (!mayRestart()) return;
       const result = this.#restart(from, fixed);
       if (result !== null && compareObjectives(result.rating, best.rating) < 0) best = result;
     };
     for (const choice of choices) restart(this.#start, new Map([choice]));
-    for (const choice of choices) restart(this.#start, new Map([...best.fixed, choice]));
+    if (best.fixed.size > 0)
+      for (const choice of choices) restart(this.#start, new Map([...best.fixed, choice]));
     for (const choice of choices) restart(best.leader, new Map([choice]));
-    state.reset(best.leader);
+    this.#reset(best.leader);
   }
 
   /**
    * Runs rounds until a round moves nothing, and returns whether any round has moved something. The next
-   * layout begins with the same round as the last, so planning again moves nothing.
+   * layout begins with the same round as the last, so planning again moves nothing. The rounds end, because
+   * each chain lowers one broker, and leaves every broker that it raises less busy than that broker was.
    */
   #settle(): boolean {
     let rounds = 0;
@@ -95,7 +102,7 @@ export class LoadBalancer {
     const state = this.#state;
     const group = new Group(state, this.#members);
     let hasMoved = false;
-    while (state.hasBudget) {
+    for (;;) {
       pulse();
       const ratio = hasMoved ? this.#aim : trigger;
       const b = group.busiestAbove(ratio);
@@ -112,12 +119,13 @@ export class LoadBalancer {
 
   /**
    * Returns the least load that a chain must take off the broker. A gain below `MIN_GAIN` is accepted only if
-   * exchanging half of the broker's shards with that gain each would reach the aim.
+   * exchanging half of the broker's shards with that gain each would reach the aim. The result is at
+   * least one unit of load, so that rounding cannot pass for progress.
    */
   #minGain(b: number, least: number): number {
     const { carried, totals } = this.#state;
     const chains = totals[b]!.count / 2;
-    return Math.min(MIN_GAIN * least, (carried[b]! - this.#aim * least) / Math.max(1, chains));
+    return Math.max(1, Math.min(MIN_GAIN * least, (carried[b]! - this.#aim * least) / Math.max(1, chains)));
   }
 
   /**
@@ -126,7 +134,7 @@ export class LoadBalancer {
    */
   #restart(from: Int32Array, fixed: Fixed): Result | null {
     const state = this.#state;
-    state.reset(from);
+    this.#reset(from);
     const chains = new Chains(state);
     for (const [shard, to] of fixed)
       if (!chains.fix(shard, to, this.#aim * this.#whole.share(state.leader[shard]!))) return null;
@@ -144,13 +152,27 @@ export class LoadBalancer {
     const state = this.#state;
     const above = this.#members.map((b) => state.carried[b]! / this.#whole.share(b) - this.#aim);
     const steps = above.map((excess) => (excess > 0 ? Math.ceil(excess / MIN_GAIN) : 0));
-    const moves = state.leader.reduce((sum, b, s) => sum + state.movesTo(s, b), 0);
-    const movedLoad = state.leader.reduce((sum, b, s) => sum + state.movesTo(s, b) * state.load[s]!, 0);
-    return {
-      fixed,
-      leader: state.leader.slice(),
-      rating: [...steps.sort((a, b) => b - a), moves, movedLoad],
-    };
+    let moves = 0;
+    let movedLoad = 0;
+    for (const s of this.#shards) {
+      if (state.movesTo(s, state.leader[s]!) === 0) continue;
+      moves++;
+      movedLoad += state.load[s]!;
+    }
+    return { fixed, leader: this.#leaders(), rating: [...steps.sort((a, b) => b - a), moves, movedLoad] };
+  }
+
+  #leaders(): Int32Array {
+    return new Int32Array(this.#shards).map((s) => this.#state.leader[s]!);
+  }
+
+  /** Hands leaderships over until `#shards` have these leaders. */
+  #reset(leaders: Int32Array): void {
+    const state = this.#state;
+    state.steps += leaders.length;
+    this.#shards.forEach((s, i) => {
+      if (state.leader[s] !== leaders[i]) state.handOver(s, leaders[i]!);
+    });
   }
 
   /**

@@ -12,8 +12,24 @@ import { mayGive, mayTake, type Leaderships } from './leaderships.ts';
  * also tries this many brokers.
  */
 const WIDTH = 3;
-/** After this many steps, the search for one chain tries only chains of one or two hand-overs. */
-const STEPS_FOR_LONG_CHAINS = 20_000;
+/**
+ * The steps for which a search is *wide*. After those it tries only chains of one or two hand-overs, with few
+ * brokers. A search that has found a chain needs fewer steps, because another chain is seldom much better.
+ */
+const EFFORT: Effort = { toFind: 20_000, toImprove: 4_000 };
+/**
+ * After this many failed searches in a round, `toFind` shrinks with each further failure. The busiest brokers
+ * come first and matter most, and thousands of others may be stuck too. `toImprove` shrinks likewise with the
+ * chains that the round has made, because each of so many chains matters little.
+ */
+const FULL_EFFORT = { failures: 4, chains: 1_000 };
+/** A search that has found a chain and is no longer wide looks at this many more shards. */
+const LAST_SHARDS = 64;
+
+interface Effort {
+  readonly toFind: number;
+  readonly toImprove: number;
+}
 /**
  * The weight in the cost of uneven loads below the goal. It is small, so it only decides between chains that
  * are about equal above the goal.
@@ -67,6 +83,10 @@ export class Chains {
 
   /** The shards whose leader `fix` has chosen. No chain moves them again. */
   readonly #fixed = new Set<number>();
+  /** For each broker, a shard such that no hotter shard of the broker is left to try. It only saves time. */
+  readonly #hottestOpen = new Map<number, number>();
+  #failures = 0;
+  #chains = 0;
 
   constructor(state: Leaderships) {
     this.#state = state;
@@ -78,20 +98,28 @@ export class Chains {
    */
   lower(broker: number, task: Task): boolean {
     const state = this.#state;
-    const search = new Search(state, broker, task, this.#fixed);
+    const search = new Search(state, broker, task, this.#fixed, {
+      toFind: EFFORT.toFind * Math.min(1, FULL_EFFORT.failures / (this.#failures + 1)),
+      toImprove: EFFORT.toImprove * Math.min(1, FULL_EFFORT.chains / (this.#chains + 1)),
+    });
     const { shards } = state.totals[broker]!;
     let best: Chain | null = null;
-    for (let i = shards.length - 1; i >= 0 && state.load[shards[i]!]! >= task.minGain; i--) {
+    let lastShards = LAST_SHARDS;
+    for (let i = this.#lastOpen(broker); i >= 0 && state.load[shards[i]!]! >= task.minGain; i--) {
       const shard = shards[i]!;
       const toBeat: number = best?.score ?? 0;
       // Nearly every chain has at least two hand-overs, and the remaining shards are lighter. So none of them
       // can beat the best score.
       if (search.mostSaved(shard) / 2 <= toBeat) break;
+      if (best !== null && !search.isWide() && lastShards-- === 0) break;
+      if (best !== null) state.steps++;
       if (this.#fixed.has(shard) || (this.#scores.get(shard) ?? Infinity) <= toBeat) continue;
       const chain = search.from(shard);
       this.#scores.set(shard, chain?.score ?? 0);
       if (chain !== null && chain.score > toBeat) best = chain;
     }
+    if (best === null) this.#failures++;
+    else this.#chains++;
     return this.#make(best);
   }
 
@@ -104,14 +132,28 @@ export class Chains {
     const from = state.leader[shard]!;
     this.#fixed.add(shard);
     if (from === to) return true;
-    const search = new Search(state, from, { goal, minGain: -Infinity }, this.#fixed);
+    const search = new Search(state, from, { goal, minGain: -Infinity }, this.#fixed, EFFORT);
     return state.mayLead(shard, to) && this.#make(search.from(shard, [to]));
+  }
+
+  /** Returns the index, among the broker's shards, of the hottest shard that has not been tried in vain. */
+  #lastOpen(broker: number): number {
+    const state = this.#state;
+    const { shards } = state.totals[broker]!;
+    const known = this.#hottestOpen.get(broker);
+    let i = shards.length - 1;
+    if (known !== undefined) i = Math.min(i, state.findPosition(shards, state.load[known]!, known));
+    while (i >= 0 && this.#scores.get(shards[i]!) === 0) i--;
+    if (i >= 0) this.#hottestOpen.set(broker, shards[i]!);
+    return i;
   }
 
   #make(chain: Chain | null): boolean {
     for (let link = chain?.last ?? null; link !== null; link = link.previous) {
       this.#state.handOver(link.shard, link.to);
       this.#scores.delete(link.shard);
+      const known = this.#hottestOpen.get(link.to) ?? link.shard;
+      if (this.#state.lighterFirst(known, link.shard) < 0) this.#hottestOpen.set(link.to, link.shard);
     }
     return chain !== null;
   }
@@ -132,9 +174,14 @@ class Search {
    */
   readonly #ceiling: number;
   readonly #minGain: number;
-  readonly #lastLongStep: number;
+  /** The factor on the first broker's cost above the goal. */
+  readonly #priority: number;
+  /** The search is wide until `Leaderships.steps` reaches this number. */
+  #lastWideStep: number;
+  /** The most that `#lastWideStep` can be once a chain has been found. */
+  readonly #lastImprovingStep: number;
   /** For each pool, the brokers with free capacity, the least busy first. */
-  readonly #leastBusy = new Map<object, number[]>();
+  readonly #leastBusy = new Map<object, readonly number[]>();
   readonly #fixed: ReadonlySet<number>;
   /**
    * The shard whose hand-over begins every chain of the current search. `#best` is the best such chain so
@@ -148,13 +195,21 @@ class Search {
    */
   readonly #cheapest: Float64Array;
 
-  constructor(state: Leaderships, broker: number, { goal, minGain }: Task, fixed: ReadonlySet<number>) {
+  constructor(
+    state: Leaderships,
+    broker: number,
+    { goal, minGain }: Task,
+    fixed: ReadonlySet<number>,
+    effort: Effort,
+  ) {
     this.#state = state;
     this.#broker = broker;
     this.#goal = goal / state.weight[broker]!;
     this.#minGain = minGain;
     this.#ceiling = state.loadPerWeight(broker, -minGain);
-    this.#lastLongStep = state.steps + STEPS_FOR_LONG_CHAINS;
+    this.#priority = fixed.size === 0 ? PRIORITY : 1;
+    this.#lastImprovingStep = state.steps + effort.toImprove;
+    this.#lastWideStep = state.steps + effort.toFind;
     this.#fixed = fixed;
     this.#cheapest = new Float64Array(state.carried.length);
   }
@@ -165,20 +220,21 @@ class Search {
   }
 
   /** Returns the best chain that begins with a hand-over of this shard. It tries longer chains for as long as they get better. */
-  from(first: number, takers = this.#takers(first, Infinity)): Chain | null {
+  from(first: number, takers = this.#candidates(first)): Chain | null {
     const state = this.#state;
     this.#first = first;
     this.#best = null;
     let links: Link[] = [];
     for (const to of takers) {
-      if (to === this.#broker) continue;
-      if (this.#best !== null && links.length >= 2 * WIDTH) break;
+      if (links.length >= 2 * WIDTH && (this.#best !== null || !this.isWide())) break;
+      if (to === this.#broker || !state.mayLead(first, to)) continue;
       links.push(this.#link(null, first, to, 0));
       this.#close(links.at(-1)!);
     }
+    if (!this.isWide()) return this.#best;
     this.#cheapest.fill(Infinity);
     for (const { to } of links) this.#cheapest[to] = this.#cost(to, state.load[first]!);
-    for (let length = 3; links.length > 0 && state.steps < this.#lastLongStep; length++) {
+    for (let length = 3; links.length > 0 && this.isWide(); length++) {
       const before = this.#best as Chain | null;
       if (before !== null && this.mostSaved(first) / length <= before.score) break;
       const longer = new Map<number, Link>();
@@ -188,6 +244,10 @@ class Search {
       if (before !== null && before === this.#best) break;
     }
     return this.#best;
+  }
+
+  isWide(): boolean {
+    return this.#state.steps < this.#lastWideStep;
   }
 
   /**
@@ -204,10 +264,14 @@ class Search {
       const change = state.load[taken]! - state.load[shard]!;
       if (!this.#allows(at, change) || this.#fixed.has(shard)) continue;
       const cost = this.#cost(at, change);
-      for (const to of this.#takers(shard, WIDTH)) {
+      const takers = this.#candidates(shard);
+      const count = state.isDataless(shard) ? Math.min(WIDTH, takers.length) : takers.length;
+      for (let i = 0; i < count; i++) {
+        const to = takers[i]!;
         state.steps++;
         const costIfKept = previous.cost + cost + this.#cost(to, state.load[shard]!);
         if (costIfKept >= this.#cheapest[to]! || to === this.#broker || passes(previous, to)) continue;
+        if (!state.mayLead(shard, to)) continue;
         this.#cheapest[to] = costIfKept;
         longer.set(to, this.#link(previous, shard, to, cost));
       }
@@ -269,6 +333,7 @@ class Search {
     const score = saved / Math.max(0.5, last.moves);
     if (saved <= 0 && this.#minGain > 0) return;
     if (score > (this.#best?.score ?? -Infinity)) this.#best = { last, score };
+    this.#lastWideStep = Math.min(this.#lastWideStep, this.#lastImprovingStep);
   }
 
   #link(previous: Link | null, shard: number, to: number, cost: number): Link {
@@ -300,30 +365,20 @@ class Search {
   #costAt(b: number, loadPerWeight: number): number {
     const ratio = loadPerWeight / this.#goal;
     const above = Math.max(0, ratio - 1);
-    const weight = b === this.#broker && this.#fixed.size === 0 ? PRIORITY : 1;
+    const weight = b === this.#broker ? this.#priority : 1;
     return weight * (above + above * above) + TIE_BREAK * ratio * ratio;
   }
 
   /**
-   * Returns the brokers that may lead the shard. If the shard may go to any broker, returns only the `most`
-   * least busy brokers.
+   * Returns the brokers to try as the shard's leader. If the shard may go to any broker, the least busy come
+   * first, and the caller must ask `mayLead` for the few that it uses.
    */
-  #takers(s: number, most: number): readonly number[] {
+  #candidates(s: number): readonly number[] {
     const state = this.#state;
     if (!state.isDataless(s)) return state.possibleLeaders(s);
     const pool = state.cluster.pool(s);
-    if (!this.#leastBusy.has(pool)) {
-      const open = pool.leading.filter((b) => state.hasRoom(b));
-      this.#leastBusy.set(
-        pool,
-        open.sort((a, b) => state.loadPerWeight(a) - state.loadPerWeight(b)),
-      );
-      state.steps += open.length;
-    }
-    return this.#leastBusy
-      .get(pool)!
-      .slice(0, most)
-      .filter((b) => state.mayLead(s, b));
+    if (!this.#leastBusy.has(pool)) this.#leastBusy.set(pool, state.leastBusy(pool));
+    return this.#leastBusy.get(pool)!;
   }
 }
 

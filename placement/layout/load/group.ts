@@ -8,16 +8,21 @@ import { fairShares } from './shares.ts';
  */
 export class Group {
   readonly #state: Leaderships;
-  readonly #members: readonly number[];
+  readonly #members: ReadonlySet<number>;
   /** The members whose load the search may still lower. */
   readonly #open: Set<number>;
-  readonly #setAside = new Set<number>();
+  /** For each broker, 1 if the broker has been set aside. */
+  readonly #setAside: Uint8Array;
+  /** A member with the largest weight is last. Members that are set aside leave from that end. */
+  readonly #byWeight: number[];
   /** The fair share of each broker. */
   #shares: Float64Array;
 
   constructor(state: Leaderships, members: readonly number[]) {
     this.#state = state;
-    this.#members = members;
+    this.#members = new Set(members);
+    this.#setAside = new Uint8Array(state.weight.length);
+    this.#byWeight = members.toSorted((a, b) => state.weight[a]! - state.weight[b]!);
     this.#open = new Set(members);
     this.#shares = this.#fairShares();
   }
@@ -32,10 +37,7 @@ export class Group {
    */
   leastLoad(b: number): number {
     const { weight } = this.#state;
-    const largest = this.#members.reduce(
-      (most, other) => (this.#setAside.has(other) ? most : Math.max(most, weight[other]!)),
-      0,
-    );
+    const largest = weight[this.#byWeight.at(-1)!]!;
     return Math.max(this.share(b), (this.#state.hottest(b) * weight[b]!) / largest);
   }
 
@@ -61,7 +63,8 @@ export class Group {
   /** Gives up on lowering a broker. The broker keeps its load, and the other brokers share the rest. */
   setAside(b: number): void {
     this.#open.delete(b);
-    this.#setAside.add(b);
+    this.#setAside[b] = 1;
+    while (this.#setAside[this.#byWeight.at(-1) ?? NONE] === 1) this.#byWeight.pop();
     this.#shares = this.#fairShares();
   }
 

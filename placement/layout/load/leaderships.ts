@@ -1,3 +1,4 @@
+import { entryOf } from '../../model/index.ts';
 import { RANK, type BrokerTable } from '../input/brokers.ts';
 import { IDLE, LED, type LayoutInput } from '../input/input.ts';
 import { NONE, Sets, type Places } from '../input/sets.ts';
@@ -10,11 +11,6 @@ import type { PoolLoad } from './shares.ts';
  * not depend on the order of additions.
  */
 const TOTAL_UNITS = 2 ** 50;
-/**
- * The most `Leaderships.steps` that one layout may spend on load. If they run out, the next layout continues
- * from the result.
- */
-const MOST_STEPS = 2_000_000;
 /** Looking up the counts of two resources takes about as long as this many steps. */
 const STEPS_PER_LOOKUP = 3;
 /** Lowering a broker by this part of its share is worth hand-overs, even if the broker stays above the tolerance. */
@@ -78,8 +74,12 @@ export class Leaderships {
   readonly #hottestFixed: Float64Array;
   /** The load that each broker leads, separately for each pool. */
   readonly #poolLoads = new Map<BrokerTable, Float64Array>();
+  /** The brokers that lead in each pool, in the last order of `leastBusy`, which is quick to sort again. */
+  readonly #byLoad = new Map<BrokerTable, number[]>();
   /** The leaderships by resource and then by broker. The entries are built on demand. */
   readonly #cells: Map<number, Led>[] = [];
+  /** For each shard, the entry of `#cells` for its leader, if a search has asked for that entry. */
+  readonly #leaderCells: (Led | undefined)[];
   /** For each broker, the shards that the broker leads or could take over. */
   readonly #held: number[][];
   /**
@@ -101,6 +101,7 @@ export class Leaderships {
       if (!durable && replicationFactor === 1) this.#dataless.fill(1, shards.first[r], shards.first[r + 1]);
     });
     this.leader = start.leader.slice();
+    this.#leaderCells = Array<Led | undefined>(shards.count).fill(undefined);
     const total = shards.loads.reduce((sum, load) => sum + load, 0);
     const scaled = (load: number): number => (load / total) * TOTAL_UNITS;
     this.load = shards.loads.map((load) => Math.round(scaled(load)));
@@ -130,17 +131,13 @@ export class Leaderships {
       this.totals[b]!.shards.push(s);
       if (!this.isDataless(s)) for (const holder of this.#holders.of(s)) this.#held[holder]!.push(s);
     });
-    for (const { shards: led } of this.totals) led.sort(this.#lighterFirst);
+    for (const { shards: led } of this.totals) led.sort(this.lighterFirst);
     this.copyTotals = brokers.rows.map((_, b) => ({
       count: copies[b]!,
       floor: targets.copies.totals.floor[b]!,
       // A cycle of hand-overs needs one free place at each broker, so the ceiling stays one below the cap.
       ceiling: Math.min(targets.copies.totals.ceiling[b]!, targets.cap[b]! - 1),
     }));
-  }
-
-  get hasBudget(): boolean {
-    return this.steps < MOST_STEPS;
   }
 
   /** Whether the shard has no data and a single copy. That copy simply follows the leadership. */
@@ -182,6 +179,13 @@ export class Leaderships {
     return (this.carried[b]! + change) / this.weight[b]!;
   }
 
+  /** Returns the pool's leading brokers that have free capacity, the least busy first. */
+  leastBusy(pool: BrokerTable): number[] {
+    return entryOf(this.#byLoad, pool, () => [...pool.leading])
+      .sort((a, b) => this.loadPerWeight(a) - this.loadPerWeight(b) || a - b)
+      .filter((b) => this.hasRoom(b));
+  }
+
   /** The load of the broker's hottest shard. */
   hottest(b: number): number {
     return Math.max(this.#hottestFixed[b]!, this.load[this.totals[b]!.shards.at(-1) ?? NONE] ?? 0);
@@ -189,16 +193,15 @@ export class Leaderships {
 
   /**
    * Returns the load that the brokers of a group have to share, for each pool. The load of cordoned brokers,
-   * and of the brokers in `without`, is left out because it stays where it is.
+   * and of the brokers with a 1 in `without`, is left out because it stays where it is.
    */
-  poolLoads(group: readonly number[], without: ReadonlySet<number>): PoolLoad[] {
-    const members = new Set(group);
+  poolLoads(group: ReadonlySet<number>, without: Uint8Array): PoolLoad[] {
     const found: PoolLoad[] = [];
     this.#poolLoads.forEach((byLeader, { leading, rank }) => {
-      if (!members.has(leading[0] ?? NONE)) return;
+      if (!group.has(leading[0] ?? NONE)) return;
       let load = 0;
       for (let b = 0; b < byLeader.length; b++)
-        if (byLeader[b] !== 0 && !without.has(b) && rank[b] !== RANK.cordoned) load += byLeader[b]!;
+        if (byLeader[b] !== 0 && without[b] === 0 && rank[b] !== RANK.cordoned) load += byLeader[b]!;
       found.push({ members: leading, load });
     });
     return found;
@@ -206,9 +209,7 @@ export class Leaderships {
 
   /** Returns the broker's leaderships of the resource that the shard belongs to. */
   cell(s: number, b: number): Led {
-    const r = this.cluster.shards.resourceOf[s]!;
-    const cells = (this.#cells[r] ??= this.#buildCells(r));
-    return cells.get(b) ?? this.#addCell(cells, r, b);
+    return b === this.leader[s] ? (this.#leaderCells[s] ??= this.#findCell(s, b)) : this.#findCell(s, b);
   }
 
   /** Returns the shards with data that `from` may hand to `to`, the lightest first. */
@@ -216,7 +217,7 @@ export class Leaderships {
     if (this.#offers[to] === undefined) {
       const offers: number[][] = (this.#offers[to] = []);
       for (const s of this.#held[to]!) (offers[this.leader[s]!] ??= []).push(s);
-      offers.forEach((shards) => shards.sort(this.#lighterFirst));
+      offers.forEach((shards) => shards.sort(this.lighterFirst));
     }
     return (this.#offers[to][from] ??= []);
   }
@@ -241,7 +242,7 @@ export class Leaderships {
     if (resourceOf[taken] === resourceOf[given]) return true;
     if (this.isDataless(taken) !== this.isDataless(given)) return false;
     this.steps += STEPS_PER_LOOKUP;
-    return mayTake(this.cell(taken, b)) && mayGive(this.cell(given, b));
+    return mayGive(this.cell(given, b)) && mayTake(this.cell(taken, b));
   }
 
   handOver(s: number, to: number): void {
@@ -249,18 +250,13 @@ export class Leaderships {
     for (const quota of this.quotas(s, from)) quota.count--;
     for (const quota of this.quotas(s, to)) quota.count++;
     for (const shards of this.#listsOf(s, from))
-      shards.splice(this.#findPosition(shards, this.load[s]!, s), 1);
+      shards.splice(this.findPosition(shards, this.load[s]!, s), 1);
     for (const shards of this.#listsOf(s, to))
-      shards.splice(this.#findPosition(shards, this.load[s]!, s), 0, s);
+      shards.splice(this.findPosition(shards, this.load[s]!, s), 0, s);
     this.#carry(s, from, -this.load[s]!);
     this.#carry(s, to, this.load[s]!);
     this.leader[s] = to;
-  }
-
-  /** Hands leaderships over until every shard has the leader given in `leader`. */
-  reset(leader: Int32Array): void {
-    this.steps += leader.length;
-    leader.forEach((b, s) => b !== this.leader[s] && this.handOver(s, b));
+    this.#leaderCells[s] = undefined;
   }
 
   /**
@@ -268,7 +264,7 @@ export class Leaderships {
    * above it. Only shards that pass `test` count. The list must have the lightest shard first.
    */
   nearest(shards: readonly number[], load: number, count: number, test: (s: number) => boolean): number[] {
-    const middle = this.#findPosition(shards, load);
+    const middle = this.findPosition(shards, load);
     const found: number[] = [];
     for (let i = middle - 1; i >= 0 && found.length < count; i--, this.steps++)
       if (test(shards[i]!)) found.push(shards[i]!);
@@ -281,7 +277,7 @@ export class Leaderships {
   /**
    * Returns the index at which a shard with this load belongs in a list that has the lightest shard first.
    */
-  #findPosition(shards: readonly number[], load: number, s = NONE): number {
+  findPosition(shards: readonly number[], load: number, s = NONE): number {
     let low = 0;
     let high = shards.length;
     while (low < high) {
@@ -299,7 +295,7 @@ export class Leaderships {
     return { leader: this.leader, copies };
   }
 
-  readonly #lighterFirst = (s: number, t: number): number => this.load[s]! - this.load[t]! || s - t;
+  readonly lighterFirst = (s: number, t: number): number => this.load[s]! - this.load[t]! || s - t;
 
   #carry(s: number, b: number, change: number): void {
     if (change === 0) return;
@@ -358,6 +354,12 @@ export class Leaderships {
     return b === cluster.leader[s] || cluster.pool(s).mayHandOver(cluster.incumbent(s), b);
   }
 
+  #findCell(s: number, b: number): Led {
+    const r = this.cluster.shards.resourceOf[s]!;
+    const cells = (this.#cells[r] ??= this.#buildCells(r));
+    return cells.get(b) ?? this.#addCell(cells, r, b);
+  }
+
   #buildCells(r: number): Map<number, Led> {
     const { first } = this.cluster.shards;
     const cells = new Map<number, Led>();
@@ -368,7 +370,7 @@ export class Leaderships {
       cell.count++;
       if (this.#holders.size(s) > 0) cell.shards.push(s);
     }
-    for (const { shards } of cells.values()) shards.sort(this.#lighterFirst);
+    for (const { shards } of cells.values()) shards.sort(this.lighterFirst);
     return cells;
   }
 

@@ -104,6 +104,7 @@ type Loaded = Omit<HotShard, 'share'>;
 
 interface PoolTally extends PoolLoad {
   load: number;
+  readonly largestWeight: number;
   /** The pool's hottest shards, the hottest first. */
   readonly hottest: Loaded[];
 }
@@ -140,9 +141,7 @@ export class LoadTally<Shard> {
     this.#led[leader]! += load;
     // A cordoned broker keeps its load, so that load is not part of what the other brokers share.
     if (pool.rank[pool.fromWhole(leader)] === RANK.cordoned || pool.leading.length === 0) return;
-    if (!this.#pools.has(pool))
-      this.#pools.set(pool, { members: pool.leading.map((b) => pool.inWhole[b]!), load: 0, hottest: [] });
-    const sum = this.#pools.get(pool)!;
+    const sum = this.#pools.get(pool) ?? this.#addPool(pool);
     sum.load += load;
     if (load > (this.#hottest[leader]?.load ?? 0)) this.#hottest[leader] = { load, pool: sum };
     const { hottest } = sum;
@@ -159,8 +158,8 @@ export class LoadTally<Shard> {
       const meanWithin = meansWithin(pools, weight);
       const mean = meanWithin(members);
       let bound = mean;
-      for (const { members: leading, hottest } of pools)
-        bound = Math.max(bound, hottest[0]!.load / this.#largestWeight(leading), meanWithin(leading));
+      for (const { members: leading, largestWeight, hottest } of pools)
+        bound = Math.max(bound, hottest[0]!.load / largestWeight, meanWithin(leading));
       return { members, mean, bound };
     });
   }
@@ -189,8 +188,8 @@ export class LoadTally<Shard> {
       if (busiest === undefined || row.ratio > busiest.ratio) busiest = row;
       return row;
     });
-    const tooHot = [...this.#pools.values()].flatMap(({ members: leading, hottest }) => {
-      const share = groupOf.get(leading[0]!)!.mean * this.#largestWeight(leading);
+    const tooHot = [...this.#pools.values()].flatMap(({ members: leading, largestWeight, hottest }) => {
+      const share = groupOf.get(leading[0]!)!.mean * largestWeight;
       return hottest.flatMap((row) =>
         row.load > share * toleranceToRatio(tolerance) ? { ...row, share } : [],
       );
@@ -217,20 +216,27 @@ export class LoadTally<Shard> {
   #fairShares(): Float64Array {
     const { weight } = this.#brokers;
     const hot = new Map<number, number>();
+    const isHot = new Uint8Array(weight.length);
     for (;;) {
-      const shares = fairShares(this.#poolLoads(hot.keys()), weight, new Set(hot.keys()));
+      const shares = fairShares(this.#poolLoads(hot.keys()), weight, isHot);
       const known = hot.size;
       this.#hottest.forEach((shard, b) => {
-        if (shard === undefined || hot.has(b) || !shard.pool.members.includes(b)) return;
-        const alone = (shard.load * weight[b]!) / this.#largestWeight(shard.pool.members);
-        if (alone > shares[b]!) hot.set(b, alone);
+        if (shard === undefined || hot.has(b)) return;
+        const alone = (shard.load * weight[b]!) / shard.pool.largestWeight;
+        if (alone <= shares[b]! || !shard.pool.members.includes(b)) return;
+        hot.set(b, alone);
+        isHot[b] = 1;
       });
       if (hot.size === known) return shares.map((share, b) => hot.get(b) ?? share);
     }
   }
 
-  #largestWeight(among: readonly number[]): number {
-    return among.reduce((most, b) => Math.max(most, this.#brokers.weight[b]!), 0);
+  #addPool(pool: BrokerTable): PoolTally {
+    const members = pool.leading.map((b) => pool.inWhole[b]!);
+    const largestWeight = members.reduce((most, b) => Math.max(most, this.#brokers.weight[b]!), 0);
+    const sum = { members, largestWeight, load: 0, hottest: [] };
+    this.#pools.set(pool, sum);
+    return sum;
   }
 }
 

@@ -17,6 +17,7 @@ export interface LinkedPools<Pool> {
 
 /** Sorts pools that have members into linked groups. The groups are in the order of their last pools. */
 export function connectPools<Pool extends PoolLoad>(pools: readonly Pool[]): LinkedPools<Pool>[] {
+  if (pools.length === 1) return [{ members: pools[0]!.members, pools }];
   const parents = new Map<number, number>();
   const rootOf = (start: number): number => {
     let root = start;
@@ -64,36 +65,54 @@ export function meansWithin(
  * Returns each broker's fair share. The pool or group with the highest mean load gets that mean. The
  * remaining brokers then divide the remaining load in the same way.
  *
- * @param without - the brokers that get no share
+ * @param without - for each broker, 1 if the broker gets no share
  */
 export function fairShares(
   pools: readonly PoolLoad[],
   weight: Int32Array,
-  without: ReadonlySet<number>,
+  without: Uint8Array,
 ): Float64Array {
   const shares = new Float64Array(weight.length);
-  // What one group of brokers gets has no bearing on another group.
-  const open = connectPools(excluding(pools, without));
-  for (let group = open.pop(); group !== undefined; group = open.pop()) {
-    const meanWithin = meansWithin(group.pools, weight);
-    const { brokers, mean } = [group, ...group.pools]
-      .map(({ members }) => ({ brokers: members, mean: meanWithin(members) }))
-      .reduce((highest, other) => (other.mean > highest.mean ? other : highest));
-    for (const b of brokers) shares[b] = mean * weight[b]!;
-    open.push(...connectPools(excluding(group.pools, new Set(brokers))));
+  const isDone = without.slice();
+  const open = [pools];
+  for (let next = open.pop(); next !== undefined; next = open.pop()) {
+    const rest = excluding(next, isDone);
+    // What one group of brokers gets has no bearing on another group.
+    for (const group of connectPools(rest)) {
+      const { brokers, mean } = busiestPart(group, weight);
+      for (const b of brokers) {
+        shares[b] = mean * weight[b]!;
+        isDone[b] = 1;
+      }
+      if (brokers.length < group.members.length) open.push(group.pools);
+    }
   }
   return shares;
 }
 
+/** Returns the members and the mean load of the group, or of the pool with the highest mean if that is higher. */
+function busiestPart(
+  group: LinkedPools<PoolLoad>,
+  weight: Int32Array,
+): { readonly brokers: readonly number[]; readonly mean: number } {
+  const { members: all, pools } = group;
+  if (pools.length === 1)
+    return { brokers: all, mean: pools[0]!.load / all.reduce((sum, b) => sum + weight[b]!, 0) };
+  const meanWithin = meansWithin(pools, weight);
+  return [group, ...pools]
+    .map(({ members }) => ({ brokers: members, mean: meanWithin(members) }))
+    .reduce((highest, other) => (other.mean > highest.mean ? other : highest));
+}
+
 /**
- * Removes the brokers from the pools. Pools that then have the same members are merged, and empty pools are
+ * Removes the brokers of `without` from the pools. Pools that then have the same members are merged, and empty pools are
  * dropped.
  */
-function excluding(pools: readonly PoolLoad[], brokers: ReadonlySet<number>): PoolLoad[] {
+function excluding(pools: readonly PoolLoad[], without: Uint8Array): PoolLoad[] {
   const merged = new Map<string, PoolLoad>();
   for (const pool of pools) {
-    const members = pool.members.filter((b) => !brokers.has(b));
-    const key = members.join();
+    const members = pool.members.filter((b) => without[b] === 0);
+    const key = pools.length === 1 ? '' : members.join();
     if (members.length > 0) merged.set(key, { members, load: pool.load + (merged.get(key)?.load ?? 0) });
   }
   return [...merged.values()];

@@ -70,7 +70,7 @@ export const balanceLoad: Stage = (cluster, targets, given) => {
       after: ratios.busiest.ratio,
       suitsCurrent: isAboutAsBalanced(cluster, cluster.aimedLeaders(), ratios, limit),
     },
-    conflicts: loadConflicts(ratios, tolerance, state?.hasBudget ?? true),
+    conflicts: loadConflicts(ratios, tolerance),
   };
   // The proofs of fewest moves consider only counts, so they no longer hold once load has moved a leader.
   const proofs =

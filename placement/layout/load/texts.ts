@@ -6,13 +6,8 @@ import { aboveFairShare, toleranceToRatio, type BrokerLoad, type LoadRatios } fr
  * tolerance.
  *
  * @param tolerance - in percent
- * @param isFinished - whether the search ended before its budget of steps ran out
  */
-export function loadConflicts(
-  { brokers, tooHot }: LoadRatios,
-  tolerance: number,
-  isFinished: boolean,
-): RuleConflict[] {
+export function loadConflicts({ brokers, tooHot }: LoadRatios, tolerance: number): RuleConflict[] {
   const conflicts = tooHot.map(({ shard, load, share }): RuleConflict => ({
     rule: 'hot_shard',
     resource: splitShard(shard).resource,
@@ -24,9 +19,7 @@ export function loadConflicts(
   const others = above.length;
   const more =
     others === 0 ? '' : `, and ${others} more ${others === 1 ? 'stays' : 'stay'} above the tolerance`;
-  const why = isFinished
-    ? 'no hand-over to a copy in sync was found that helps enough and keeps the counts balanced'
-    : 'one layout searches no further. Once its moves are done, run `evenkeel placement rebalance` to go on';
+  const why = 'no hand-over to a copy in sync was found that helps enough and keeps the counts balanced';
   const detail = `it ${carriesText(furthest)} in the end${more}: ${why}`;
   return [...conflicts, { rule: 'load', broker: furthest.broker, detail }];
 }

@@ -49,3 +49,13 @@ export function skewed(
   }));
   return { ...file, assignments };
 }
+
+/** Counts the shards that a layout moves, and those that the next layout moves once the first is done. */
+export function movesOfTwoLayouts(file: ClusterFile): { first: number; second: number } {
+  const aims = new Map(layout(snapshot(file)).aims.map((aim) => [aim.shard, aim]));
+  const assignments = file.assignments.map((row): Assignment => {
+    const { leader, replicas } = aims.get(row.shard) ?? row;
+    return { ...row, leader, replicas, inSync: replicas };
+  });
+  return { first: aims.size, second: layout(snapshot({ ...file, assignments })).aims.length };
+}
