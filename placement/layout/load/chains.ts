@@ -16,13 +16,13 @@ const WIDTH = 3;
  * The steps for which a search is *wide*. After those it tries only chains of one or two hand-overs, with few
  * brokers. A search that has found a chain needs fewer steps, because another chain is seldom much better.
  */
-const EFFORT: Effort = { toFind: 20_000, toImprove: 4_000 };
+const EFFORT: Effort = { toFind: 20_000, toImprove: 10_000 };
 /**
  * After this many failed searches in a round, `toFind` shrinks with each further failure. The busiest brokers
  * come first and matter most, and thousands of others may be stuck too. `toImprove` shrinks likewise with the
  * chains that the round has made, because each of so many chains matters little.
  */
-const FULL_EFFORT = { failures: 4, chains: 1_000 };
+const FULL_EFFORT = { failures: 4, chains: 200 };
 /** A search that has found a chain and is no longer wide looks at this many more shards. */
 const LAST_SHARDS = 64;
 
