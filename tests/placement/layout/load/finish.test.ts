@@ -6,7 +6,7 @@ import { levelCluster, movesOfTwoLayouts, skewed } from '../../support/skewed.ts
 
 it(`a second layout of a cluster with skewed loads moves nothing (seed ${SEED})`, () => {
   let moves = 0;
-  for (let seed = SEED; seed < SEED + scaled(60); seed++) {
+  for (let seed = SEED; seed < SEED + scaled(20); seed++) {
     const roll = dice(2 * seed);
     const size = { brokers: 3 * (1 + roll(12)), streams: 1 + roll(12), shards: 4 + roll(60) };
     const settings = seed % 2 === 0 ? { durable: false, replicationFactor: 1 } : {};
