@@ -39,6 +39,12 @@ const WORTH_OF_RELIEF = 50;
  */
 const AIM = 0.8;
 
+/**
+ * Further searches free a broker that a few large shards keep full. If brokers have more copies than this, and a smaller
+ * part of them moves, a broker stays full because too little moves, and no search changes that.
+ */
+const ONE_SEARCH = { copiesPerBroker: 500, moving: 0.02 };
+
 /** The least and the most bytes for each broker. */
 type Range = Readonly<Record<'least' | 'most', Float64Array>>;
 
@@ -48,9 +54,12 @@ type Range = Readonly<Record<'least' | 'most', Float64Array>>;
  */
 export const balanceDisks: Stage = (cluster, targets, given) => {
   const counted = given.places;
-  if (!cluster.shards.hasSizes || copiesMade(cluster, targets, counted) === 0) return given;
-  const kept = balanceBytes(new Disks(cluster, targets, counted), { ignoresLeaders: false });
-  const mayGain = !cluster.keepsLeaders && kept.fullest > 1 + NEAR;
+  const made = cluster.shards.hasSizes ? copiesMade(cluster, targets, counted) : 0;
+  if (made === 0) return given;
+  const copies = counted.copies.broker.length;
+  const searchesOnce = copies > ONE_SEARCH.copiesPerBroker * cluster.brokers.nowhere && made < ONE_SEARCH.moving * copies;
+  const kept = balanceBytes(new Disks(cluster, targets, counted), { searchesOnce });
+  const mayGain = !searchesOnce && !cluster.keepsLeaders && kept.fullest > 1 + NEAR;
   const disks = (mayGain ? withOtherLeaders(kept, counted) : null) ?? kept;
   return withOtherCopies(given, saveBytes(disks, rangeAround(disks)));
 };
