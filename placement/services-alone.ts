@@ -65,15 +65,18 @@ export function isFinal({ facts: { layout, events } }: Cluster): boolean {
   return events.length === 0 && layout?.expiresAtMs === null && layout.sparesCopies !== 'resting';
 }
 
-export function takeBasis(cluster: Cluster, { objective, objectiveOfStreams }: Basis['measured']): Basis {
-  const { brokers, resources, facts, unserved } = cluster;
-  const lacking = unserved.keys().map((shard) => splitShard(shard).resource);
+export function takeBasis(
+  { brokers, resources, facts, unserved }: Cluster,
+  { objective, objectiveOfStreams }: Basis['measured'],
+  { waiting, unplaceable }: Findings,
+): Basis {
+  const lacking = [...unserved.values(), ...waiting, ...unplaceable];
   return {
     measured: { objective, ...(objectiveOfStreams && { objectiveOfStreams }) },
     brokers: new Map(brokers),
     resources: new Map(resources),
     answers: facts.events.at(-1)?.serial ?? 0,
-    lacking: new Set([...lacking, ...cluster.withUnplaced()]),
+    lacking: new Set(lacking.map(({ shard }) => splitShard(shard).resource)),
   };
 }
 

@@ -71,7 +71,7 @@ export class Solver {
   #renewBasis({ cluster }: Pass, { alone, keepsLeaders = false, layout: made }: Candidate): void {
     const isStillOwed = this.#basis === null && keepsLeaders && made.skipBalancingCopies === 'resting';
     const isOwed = alone === undefined && (isStillOwed || waitsForWorker(cluster));
-    this.#basis = isOwed ? null : takeBasis(cluster, alone?.measured ?? made);
+    this.#basis = isOwed ? null : takeBasis(cluster, alone?.measured ?? made, made);
   }
 
   /** Computes the layout, unless a preview fits. */

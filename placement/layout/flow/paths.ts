@@ -3,7 +3,7 @@ import type { Network } from './network.ts';
 import { Candidates } from './candidates.ts';
 import type { Potentials } from './potentials.ts';
 import { Offers } from './offers.ts';
-import { isFree } from './problem.ts';
+import { CostTable, isFree } from './problem.ts';
 import { Takers } from './takers.ts';
 
 /**
@@ -38,6 +38,14 @@ export class Paths {
   #arcs: number[] = [];
   /** For each group, the potential that the current position would bring to a broker of that group. */
   readonly #offers: Offers;
+  /**
+   * For each resource and group, an upper bound of the potentials of the cells that are still to be reached. Most
+   * positions of a resource have the same arcs, and this rules them out without a look at each broker. An entry holds in
+   * the era that `#unreachedIn` names. An era ends whenever nodes are unmarked.
+   */
+  readonly #unreached: CostTable;
+  readonly #unreachedIn: Int32Array;
+  #era = 0;
   /** Whether the cells of the current position's resource have the potentials of their brokers. */
   #followsBrokers = false;
 
@@ -52,6 +60,8 @@ export class Paths {
     this.#candidates = new Candidates(network, potentials);
     this.#takers = new Takers(network.problem, potentials);
     this.#offers = new Offers(network.problem);
+    this.#unreachedIn = new Int32Array(network.problem.shares.length * network.problem.groups.length);
+    this.#unreached = new CostTable(this.#unreachedIn.length);
   }
 
   /**
@@ -62,6 +72,7 @@ export class Paths {
   beginPhase(takers: readonly number[]): void {
     this.#takers.set(takers);
     this.#phase++;
+    this.#era++;
     if (this.#network.alone === NONE) this.#candidates.collect();
   }
 
@@ -77,10 +88,10 @@ export class Paths {
    * Moves one of the giver's positions along a single arc, to the first of the takers that the position can
    * reach.
    *
-   * @param pays - whether a move to this taker lowers the cost. It holds for a prefix of `takers`
+   * @param count - how many of the first `takers` a move may go to
    * @returns the taker, or NONE
    */
-  moveDirectly(giver: number, takers: readonly number[], pays: (taker: number) => boolean): number {
+  moveDirectly(giver: number, takers: readonly number[], count: number): number {
     const network = this.#network;
     const { alone, problem, shardOf } = network;
     for (let left = alone === NONE ? this.#candidates.count(giver) : network.count[giver]!; left-- > 0;) {
@@ -92,10 +103,9 @@ export class Paths {
       if (problem.positions.broker[position] !== giver || !this.#mayReachTaker(r, position)) continue;
       if (!this.#mayGive(network.cellAt(position))) continue;
       this.#takeInHand(r, position);
-      for (let i = 0; i < takers.length; i++) {
+      for (let i = 0; i < count; i++) {
         const b = takers[i]!;
         if (!this.#leadsTo(r, position, b)) continue;
-        if (!pays(b)) break;
         this.#move(position, b);
         this.#potentials.shardChanged(r, shardOf[position]!);
         return b;
@@ -180,6 +190,7 @@ export class Paths {
         isDone = false;
       }
     }
+    this.#era++;
     for (const b of this.#brokerQueue) this.#reachedIn[b] = 0;
     for (const node of this.#cellQueue) if (leadsOnIn[node] === search) this.#reachedIn[node] = 0;
   }
@@ -249,7 +260,10 @@ export class Paths {
     // needed. A resource that is balanced alone is open already.
     if (!this.#followsBrokers) network.open(r);
     costs.select(network.shardOf[position]!);
-    this.#offers.read(from, this.#majorAt(from), this.#minorAt(from));
+    const { broker, cell: cells } = this.#potentials;
+    const table = this.#followsBrokers ? broker : cells;
+    const at = this.#followsBrokers ? from : network.cellOf[position]!;
+    this.#offers.read(from, table.major[at]!, table.minor[at]!);
   }
 
   /**
@@ -268,7 +282,7 @@ export class Paths {
     if (minor < this.#offers.least[group]! && !problem.known.has(s, b)) return false;
     network.open(r);
     if (major + network.cellStep(r, b, network.count[b]!) !== broker.major[b]) return false;
-    if (network.cell[b] !== NONE && (major !== this.#majorAt(b) || minor !== this.#minorAt(b))) return false;
+    if (major !== this.#majorAt(r, b) || minor !== this.#minorAt(b)) return false;
     return isFree(problem, s, b) && this.#offers.minor[group]! + problem.costs.at(b) === minor;
   }
 
@@ -285,7 +299,9 @@ export class Paths {
       if (this.#mayEnter(group)) this.#tryMembers(r, position, group, groups[group]!);
       for (let i = known.first[s]!; i < known.end[s]!; i++) {
         const b = known.broker[i]!;
-        if (groupOf[b] === group && isFree(problem, s, b)) this.#tryArc(r, position, b, group);
+        if (groupOf[b] !== group || !isFree(problem, s, b)) continue;
+        this.#network.open(r);
+        if (!this.#isCovered(b)) this.#tryArc(r, position, b, group);
       }
     }
   }
@@ -299,22 +315,39 @@ export class Paths {
 
   /** Tries the arcs to those members of a group whose potential is high enough. */
   #tryMembers(r: number, position: number, group: number, members: readonly number[]): void {
+    const network = this.#network;
+    const unreached = this.#unreached;
+    const major = this.#offers.major[group]!;
     const least = this.#offers.least[group]!;
-    const isAlone = this.#network.alone !== NONE;
-    const reachedIn = this.#reachedIn;
-    const phase = this.#phase;
+    const entry = r * network.problem.groups.length + group;
+    if (this.#unreachedIn[entry] === this.#era && unreached.compare(entry, major, least) < 0) return;
+    network.open(r);
+    this.#unreachedIn[entry] = this.#era;
+    unreached.set(entry, -Infinity, 0);
     for (let i = 0; i < members.length; i++) {
       const b = members[i]!;
-      // Within one resource a broker has only one cell, so a second arc to the broker adds nothing.
-      if (reachedIn[b] === phase && isAlone) continue;
-      if (this.#minorAt(b) >= least) this.#tryArc(r, position, b, group);
+      if (this.#isCovered(b)) continue;
+      const own = this.#majorAt(r, b);
+      const minor = this.#minorAt(b);
+      if (own === major && minor >= least && this.#tryArc(r, position, b, group)) continue;
+      if (unreached.compare(entry, own, minor) < 0) unreached.set(entry, own, minor);
     }
   }
 
-  /** Returns the major potential of a broker's cell of the open resource. The cell must have a position. */
-  #majorAt(b: number): number {
-    const { broker, cell } = this.#potentials;
-    return this.#followsBrokers ? broker.major[b]! : cell.major[this.#network.cell[b]!]!;
+  /** Whether an arc to the broker's cell of the open resource would add nothing to the search. */
+  #isCovered(b: number): boolean {
+    const { cell, width, alone } = this.#network;
+    if (cell[b] === NONE) return this.isReached(b);
+    // A broker that the search has reached tries its own cells. Within one resource it has no others.
+    return this.isReached(width + cell[b]!) || (this.isReached(b) && (alone !== NONE || this.#mayGive(cell[b]!)));
+  }
+
+  /** Returns the major potential of a broker's cell of the open resource `r`. */
+  #majorAt(r: number, b: number): number {
+    const { broker, cell: cells } = this.#potentials;
+    const cell = this.#network.cell[b]!;
+    if (cell === NONE) return broker.major[b]! - this.#network.cellStep(r, b, 0);
+    return this.#followsBrokers ? broker.major[b]! : cells.major[cell]!;
   }
 
   #minorAt(b: number): number {
@@ -322,28 +355,23 @@ export class Paths {
     return cell === NONE ? this.#potentials.broker.minor[b]! : this.#potentials.cell.minor[cell]!;
   }
 
-  #tryArc(r: number, position: number, b: number, group: number): void {
+  /** Follows the arc from the current position to a broker if it is tight, and returns whether it is. */
+  #tryArc(r: number, position: number, b: number, group: number): boolean {
     const network = this.#network;
-    const { broker } = this.#potentials;
-    network.open(r);
+    const major = this.#offers.major[group]!;
+    if (major !== this.#majorAt(r, b) || !isFree(network.problem, network.shardOf[position]!, b)) return false;
+    const minor = this.#offers.minor[group]! + network.problem.costs.at(b);
+    if (minor !== this.#minorAt(b)) return false;
     const cell = network.cell[b]!;
     const from = network.width + network.cellOf[position]!;
-    // A broker that the search has reached tries its own cells, so they need not be reached from here.
-    const isTaken = this.isReached(b);
-    const isCovered = isTaken && (cell === NONE || this.#mayGive(cell));
-    const isReached = isCovered || (cell !== NONE && this.isReached(network.width + cell));
-    if (isReached) return;
-    const major = this.#offers.major[group]!;
     const onward = major + network.cellStep(r, b, network.count[b]!);
-    if (cell === NONE ? onward !== broker.major[b] : major !== this.#majorAt(b)) return;
-    const minor = this.#offers.minor[group]! + network.problem.costs.at(b);
-    if (minor !== this.#minorAt(b) || !isFree(network.problem, network.shardOf[position]!, b)) return;
-    const reachesBroker = broker.compare(b, onward, minor) === 0;
+    const reachesBroker = !this.isReached(b) && this.#potentials.broker.compare(b, onward, minor) === 0;
     // Only an arc to a new node counts as a way on. If that hides a path from a later search, the next phase finds it.
-    if (reachesBroker && !isTaken) this.#leadsOnIn[from] = this.#search;
+    if (reachesBroker) this.#leadsOnIn[from] = this.#search;
     else if (cell !== NONE) this.#arcs.push(from, network.width + cell);
     if (cell !== NONE) this.#reach(network.width + cell, position, network.count[b]!);
-    if (!isTaken && reachesBroker) this.#reachBroker(b, position);
+    if (reachesBroker) this.#reachBroker(b, position);
+    return true;
   }
 
   #moveTo(taker: number): void {

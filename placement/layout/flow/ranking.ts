@@ -30,6 +30,17 @@ export class Ranking extends CostTable {
     this.queue = brokers.sort((a, b) => this.#order(a, b));
   }
 
+  /** Counts the brokers of the queue that pass a test, which must hold for the first ones and for no others. */
+  countFirst(passes: (b: number) => boolean): number {
+    let low = 0;
+    for (let high = this.queue.length; low < high;) {
+      const middle = (low + high) >> 1;
+      if (passes(this.queue[middle]!)) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
   /** Moves a broker back in the queue. Call it when the broker's cost has risen. */
   requeue(b: number): void {
     const { queue } = this;

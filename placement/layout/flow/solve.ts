@@ -201,8 +201,10 @@ class Balancer {
    * Finds a path of a single arc. Most paths of a large event are that short, and taking them first leaves
    * few for the full search, which reads far more.
    */
-  readonly #direct = (giver: number): number =>
-    this.#paths.moveDirectly(giver, this.#take.queue, (taker) => this.#mayMove(giver, taker));
+  readonly #direct = (giver: number): number => {
+    const take = this.#take;
+    return this.#paths.moveDirectly(giver, take.queue, take.countFirst((taker) => this.#mayMove(giver, taker)));
+  };
 
   readonly #search = (giver: number): number =>
     this.#paths.augment(giver, (brokers) => {
