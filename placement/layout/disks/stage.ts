@@ -57,7 +57,8 @@ export const balanceDisks: Stage = (cluster, targets, given) => {
   const made = cluster.shards.hasSizes ? copiesMade(cluster, targets, counted) : 0;
   if (made === 0) return given;
   const copies = counted.copies.broker.length;
-  const searchesOnce = copies > ONE_SEARCH.copiesPerBroker * cluster.brokers.nowhere && made < ONE_SEARCH.moving * copies;
+  const searchesOnce =
+    copies > ONE_SEARCH.copiesPerBroker * cluster.brokers.nowhere && made < ONE_SEARCH.moving * copies;
   const kept = balanceBytes(new Disks(cluster, targets, counted), { searchesOnce });
   const mayGain = !searchesOnce && !cluster.keepsLeaders && kept.fullest > 1 + NEAR;
   const disks = (mayGain ? withOtherLeaders(kept, counted) : null) ?? kept;

@@ -339,7 +339,9 @@ export class Paths {
     const { cell, width, alone } = this.#network;
     if (cell[b] === NONE) return this.isReached(b);
     // A broker that the search has reached tries its own cells. Within one resource it has no others.
-    return this.isReached(width + cell[b]!) || (this.isReached(b) && (alone !== NONE || this.#mayGive(cell[b]!)));
+    return (
+      this.isReached(width + cell[b]!) || (this.isReached(b) && (alone !== NONE || this.#mayGive(cell[b]!)))
+    );
   }
 
   /** Returns the major potential of a broker's cell of the open resource `r`. */
@@ -359,7 +361,8 @@ export class Paths {
   #tryArc(r: number, position: number, b: number, group: number): boolean {
     const network = this.#network;
     const major = this.#offers.major[group]!;
-    if (major !== this.#majorAt(r, b) || !isFree(network.problem, network.shardOf[position]!, b)) return false;
+    if (major !== this.#majorAt(r, b) || !isFree(network.problem, network.shardOf[position]!, b))
+      return false;
     const minor = this.#offers.minor[group]! + network.problem.costs.at(b);
     if (minor !== this.#minorAt(b)) return false;
     const cell = network.cell[b]!;

@@ -203,7 +203,11 @@ class Balancer {
    */
   readonly #direct = (giver: number): number => {
     const take = this.#take;
-    return this.#paths.moveDirectly(giver, take.queue, take.countFirst((taker) => this.#mayMove(giver, taker)));
+    return this.#paths.moveDirectly(
+      giver,
+      take.queue,
+      take.countFirst((taker) => this.#mayMove(giver, taker)),
+    );
   };
 
   readonly #search = (giver: number): number =>
