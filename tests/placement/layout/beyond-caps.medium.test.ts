@@ -32,7 +32,7 @@ it('no layout of copies that do not fit their caps ends worse than its first flo
     const reached = objectiveList(layout(snapshot, undefined, AS_LARGE).objective.after);
     expect(
       compareObjectives(reached, bound),
-      `seed ${seed}: ${reached} against ${bound}`,
+      `seed ${seed}: ${reached.join()} against ${bound.join()}`,
     ).toBeLessThanOrEqual(0);
     compared++;
   }
