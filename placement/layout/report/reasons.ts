@@ -342,7 +342,7 @@ function findNearestRivals(
 /** Explains a promotion by its rule alone, which needs no counts of the cluster. */
 export function explainPromotion(pool: BrokerTable, to: number): Why {
   const rule = promotionRule(pool, to);
-  const detail = `${RULES[rule]}; of those that may take over, ${pool.id(to)} spreads the leaders best`;
+  const detail = `${RULES[rule]}; ${pool.id(to)} spreads the leaders best`;
   return { rule, detail, rejected: [], runnerUp: null };
 }
 
