@@ -10,19 +10,11 @@
 //   d            2, 1     2, 1            2, 1
 //   hand-overs            1               2
 //   new copies            2               0
-import { hasBalancedLeaders, objectiveList } from '../../model/index.ts';
-import type { Places, Sets } from '../input/sets.ts';
+import { objectiveList } from '../../model/index.ts';
+import type { Sets } from '../input/sets.ts';
 import type { Attempts, Beginning } from './attempts.ts';
-import { fitsInTheEnd } from './caps.ts';
-import { leadersAmong } from './hand-overs.ts';
 import { chooseLeaders } from './leaders.ts';
-import {
-  compareObjectives,
-  copiesMade,
-  copyParts,
-  leadersHaveCopies,
-  measureObjective,
-} from './objective.ts';
+import { copiesMade, copyParts, leadersHaveCopies, measureObjective } from './objective.ts';
 import { defersBalance } from './whole-sets.ts';
 import { isSmall } from './costs.ts';
 import { wastesZones } from './regain.ts';
@@ -34,7 +26,7 @@ import { wastesZones } from './regain.ts';
 const ROUNDS = { most: 6, misses: 2 };
 
 /**
- * Makes the first attempt for a large cluster, by choosing the copies before the final leaders.
+ * Makes the first attempt for a large cluster without caps, by choosing the copies before the final leaders.
  * New shards keep their first leaders, which makes the flow of copies much faster.
  */
 export const beginWithCopies: Beginning = (attempts) => {
@@ -51,33 +43,13 @@ export const beginWithCopies: Beginning = (attempts) => {
   }
   const nearest = { leader, copies: fewestCopies(attempts, leader, (s) => !cluster.isNew(s)) };
   if (!targets.classless.some((s) => cluster.isNew(s))) attempts.fewestCopies = nearest.copies;
-  if (attempts.fewestCopies !== undefined && !fitsInTheEnd(cluster, targets, nearest)) {
-    attempts.isFinal = true;
-    return { places: chooseBeyondCaps(attempts, nearest), nearest };
-  }
   const places = leadersHaveCopies(cluster, nearest) ? nearest : attempts.choose({ planned: nearest.copies });
   return { places, nearest };
 };
 
-/**
- * Chooses the leaders if even the fewest copies do not fit the caps. No other leaders make them fit, and rounds that try
- * only end worse. So the leaders are chosen among these copies, unless one more flow of copies balances them better.
- */
-function chooseBeyondCaps(attempts: Attempts, nearest: Places): Places {
-  const { cluster, targets, bar } = attempts;
-  const { copies } = nearest;
-  const among = { leader: leadersAmong(cluster, targets, copies), copies };
-  const objective = measureObjective(cluster, targets, among);
-  if (hasBalancedLeaders(objective)) return among;
-  const leader = chooseLeaders(cluster, targets, bar, { copies });
-  const other = { leader, copies: attempts.chooseCopies(targets, { leader }) };
-  const [otherParts, parts] = [measureObjective(cluster, targets, other), objective].map(objectiveList);
-  return compareObjectives(otherParts!, parts!) < 0 ? other : among;
-}
-
 export function replaceCopiesByHandOvers(attempts: Attempts): void {
   const { cluster, targets, best } = attempts;
-  if (attempts.isFinal || best.copies === attempts.fewestCopies) return;
+  if (best.copies === attempts.fewestCopies) return;
   const today = cluster.copies;
   if (defersBalance(cluster)) {
     if (!leadersHaveCopies(cluster, { ...best, copies: today })) attempts.attempt({ planned: today });
