@@ -32,7 +32,7 @@ export interface Course {
   /** A layout that has just been computed. */
   readonly solution?: Solution | undefined;
   /** Present if a new layout is needed. See `LayoutProgress.delay`. */
-  readonly awaited?: 'due' | 'late' | 'postponed' | undefined;
+  readonly awaited?: 'due' | 'late' | 'writing' | 'postponed' | undefined;
   /** Whether workers over their quota hand shards over. Only one thread may decide that. */
   readonly relieves: boolean;
   readonly findings?: Findings | undefined;

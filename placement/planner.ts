@@ -19,8 +19,8 @@ import {
 export interface LayoutProgress {
   /** It is `null` before the first layout, and while another is computed or written. */
   readonly last: LastLayout | null;
-  /** Whether the next layout takes long to compute, or has been put off until the shards are served again. */
-  readonly delay?: 'late' | 'postponed';
+  /** Whether the next layout is late, is being written after that, or has been put off until the shards are served again. */
+  readonly delay?: 'late' | 'writing' | 'postponed';
 }
 
 /**
@@ -32,7 +32,8 @@ export class Planner {
   #cluster: Cluster;
   readonly #solver = new Solver();
   #reasons: Reasons | null = null;
-  #neededLayout = false;
+  /** The id of the stored layout at the last walk, and whether it was current. */
+  #followed = '';
   /** The last search for owners that has found none, which need not be repeated until something changes. */
   #vainSearch: { readonly key: string; readonly untilMs: number } | null = null;
 
@@ -76,11 +77,12 @@ export class Planner {
    */
   walk(pass: Pass, { last, delay }: LayoutProgress): Run {
     const vacant = vacancies(pass);
-    this.#takeUrgentSteps(pass, vacant, delay !== undefined);
+    this.#takeUrgentSteps(pass, vacant, delay === 'late' || delay === 'postponed');
     const awaited = needsLayout(pass, vacant, last) ? (delay ?? 'due') : undefined;
     // The reasons count the rows from which the stored layout has started.
-    if (this.#neededLayout && awaited === undefined) this.#reasons = null;
-    this.#neededLayout = awaited !== undefined;
+    const followed = `${pass.cluster.facts.layout?.id} ${awaited === undefined}`;
+    if (followed !== this.#followed) this.#reasons = null;
+    this.#followed = followed;
     pass.wakeAt(last?.expiresAtMs ?? 0);
     return this.#follow(pass, { awaited, relieves: true });
   }
@@ -152,12 +154,12 @@ export class Planner {
 
   #giveOwners(pass: Pass, vacant: Vacancies, isLayoutLate: boolean): void {
     const resources = listWithoutOwners(pass, vacant, isLayoutLate);
-    if (resources.length === 0) return;
+    const keys = [resources.lost, resources.fresh].map((each) => each.map(resourceKey));
+    if (keys.flat().length === 0) return;
     const { layout, policy } = pass.cluster.facts;
-    const inputs = [resources.map(resourceKey), isLayoutLate, layout?.id, policy];
-    const key = JSON.stringify([...inputs, vacancyKey(pass, vacant, false)]);
+    const key = JSON.stringify([keys, layout?.id, policy, vacancyKey(pass, vacant, false)]);
     if (this.#vainSearch?.key !== key || pass.nowMs >= this.#vainSearch.untilMs) {
-      const untilMs = giveOwners(pass, resources, { vacant, placesNew: isLayoutLate });
+      const untilMs = giveOwners(pass, resources, vacant);
       this.#vainSearch = givesLeaders(pass) ? null : { key, untilMs };
     }
     pass.wakeAt(this.#vainSearch?.untilMs ?? 0);

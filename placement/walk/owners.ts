@@ -1,5 +1,5 @@
 // Gives owners to shards that have no copy to promote, by laying out only their resources. That is quick in any cluster.
-import { layout } from '../layout/index.ts';
+import { layout, type ComputedLayout } from '../layout/index.ts';
 import {
   EVENTS,
   isService,
@@ -28,58 +28,72 @@ const PLACED_ALONE = byRule(
 /** Only the first owners are taken from such a layout, and these rules do not change them. */
 const BY_COUNT = { loadTolerance: null, sizeTolerance: null };
 
-/**
- * Returns the resources whose shards cannot wait for a layout of the cluster: those that are not durable and have lost an
- * owner. While that layout is late, they include the resources with new shards.
- */
+/** The resources whose shards cannot wait for a layout of the cluster. */
+interface WithoutOwners {
+  /** Those that are not durable, and have lost an owner. */
+  readonly lost: readonly Resource[];
+  /** Those with new shards, while that layout is late. */
+  readonly fresh: readonly Resource[];
+}
+
 export function listWithoutOwners(
   pass: Pass,
   vacant: ReadonlyMap<string, Assignment>,
   isLayoutLate: boolean,
-): Resource[] {
+): WithoutOwners {
   const { cluster } = pass;
   const lost = Array.from(vacant.keys(), (shard) => cluster.resourceOf(shard));
   const fresh = isLayoutLate ? cluster.withUnplaced().map((key) => cluster.resources.get(key)!) : [];
-  const ofStreams = fresh.reduce((sum, { durable, shards }) => sum + (durable ? shards : 0), 0);
+  const ofStreams = fresh.reduce((sum, each) => sum + (isService(each) ? 0 : each.shards), 0);
   const areFew =
     ofStreams <= Math.min(MOST_NEW.shards, MOST_NEW.part * (cluster.assignments.size + cluster.unplaced));
   const placesStreams = ofStreams > 0 && areFew && !awaitsOwnLayout(pass);
-  return [
-    ...new Set([
-      ...lost.filter(({ durable }) => !durable),
-      ...fresh.filter(({ durable }) => !durable || placesStreams),
-    ]),
-  ];
+  // A layout of all resources would take as long as the one that is late.
+  const placed = fresh.length < cluster.resources.size ? fresh : [];
+  return {
+    lost: [...new Set(lost.filter(({ durable }) => !durable))],
+    fresh: placed.filter((each) => isService(each) || placesStreams),
+  };
 }
 
-/**
- * Gives owners to the vacant shards of these resources, and with `placesNew` also to their new shards.
- *
- * @returns the cluster time (ms) at which time alone may give a further shard an owner
- */
+/** Returns the cluster time (ms) at which time alone may give a further shard an owner. */
 export function giveOwners(
   pass: Pass,
-  resources: readonly Resource[],
-  { vacant, placesNew }: { vacant: ReadonlyMap<string, Assignment>; placesNew: boolean },
+  { lost, fresh }: WithoutOwners,
+  vacant: ReadonlyMap<string, Assignment>,
 ): number {
-  const { cluster } = pass;
+  const { cluster, steps } = pass;
+  const resources = [...new Set([...lost, ...fresh])];
   // The totals of a worker count all its services, so those are laid out too.
-  const keys = withSharers(resources.map(resourceKey), cluster.workersOf);
-  const sharers = [...keys].flatMap((key) => cluster.resources.get(key) ?? []);
-  const made = layout(
-    snapshotOf(pass, [...new Set([...resources, ...sharers.filter(isService)])]),
-    pass.reports,
-  );
-  for (const aim of made.aims) {
+  const sharers = withSharers(resources.filter(isService).map(resourceKey), cluster.workersOf);
+  const services = [...sharers].flatMap((key) => cluster.resources.get(key) ?? []).filter(isService);
+  const before = steps.length;
+  let untilMs = Infinity;
+  // Services do not wait for streams, which get their turn in the next pass.
+  for (const group of [services, resources.filter((each) => !isService(each))]) {
+    if (group.length === 0 || steps.length > before) continue;
+    const made = layout(snapshotOf(pass, group), pass.reports);
+    takeOwners(pass, made, { vacant, fresh: new Set(fresh) });
+    untilMs = Math.min(untilMs, made.expiresAtMs ?? Infinity);
+  }
+  return untilMs;
+}
+
+function takeOwners(
+  pass: Pass,
+  { aims, reasons }: ComputedLayout,
+  { vacant, fresh }: { vacant: ReadonlyMap<string, Assignment>; fresh: ReadonlySet<Resource> },
+): void {
+  for (const aim of aims) {
     const { shard, promote: to, replicas: keeps } = aim;
+    const resource = pass.cluster.resourceOf(shard);
     const row = pass.written.has(shard) ? undefined : vacant.get(shard);
-    if (aim.place !== null && placesNew) place(pass, { ...aim, reason: 'new' }, aim.place, PLACED_ALONE);
-    if (row === undefined || to === null || cluster.resourceOf(shard).durable || !mayLead(pass, row, to))
-      continue;
-    const why = made.reasons.why({ shard, role: 'leader', from: row.leader, to, reason: 'failover' });
+    if (aim.place !== null && fresh.has(resource))
+      place(pass, { ...aim, reason: 'new' }, aim.place, PLACED_ALONE);
+    if (row === undefined || to === null || resource.durable || !mayLead(pass, row, to)) continue;
+    const why = reasons.why({ shard, role: 'leader', from: row.leader, to, reason: 'failover' });
     promote(pass, row, { to, keeps }, askingForLayout(pass, why));
   }
-  return made.expiresAtMs ?? Infinity;
 }
 
 /**

@@ -3,6 +3,8 @@ import { eventText } from './history-names.ts';
 
 /** Returns `broker joined: b4, b5; policy changed`. */
 export function causesText(because: readonly Cause[]): string {
+  // A new Raft leader checks the layout, and so does a pass that finds room for a waiting shard.
+  if (because.length === 0) return 'a check of the current one';
   const kinds = [...new Set(because.map(({ event }) => event))].map((kind) => {
     const subjects = because.flatMap(({ event, broker, resource, shard }) =>
       event === kind ? (broker ?? resource ?? shard ?? []) : [],

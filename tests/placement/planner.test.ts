@@ -6,7 +6,7 @@ import {
   type PendingEvent,
 } from '../../placement/model/index.ts';
 import { Planner } from '../../placement/planner.ts';
-import { Cluster } from '../../placement/walk/index.ts';
+import { Cluster, Pass } from '../../placement/walk/index.ts';
 import { broker, layoutHeader, replicated, resource } from '../support/rows.ts';
 import { brokers, NO_REPORTS, policy, snapshot } from './support/rows.ts';
 import {
@@ -229,4 +229,18 @@ it('an event that leaves the layout as good as it is does not replace it', () =>
   const { note, pass } = planning({});
   note(pending('row_refused', 0, 3));
   expect(pass().decided).toMatchObject({ header: { id: 1 }, answers: 3 });
+});
+
+it.each([
+  [10, 10],
+  [1_001, 0],
+])('beside a late layout, a pass places %i new ephemeral shards only if they are few', (shards, placed) => {
+  const others = Array.from({ length: 199 }, (_, n) => other(n + 1, ['b1', 'b2']));
+  const { cluster } = planning({ others });
+  cluster.setResource('stream:new', resource('new', shards, { durable: false }));
+  const { result } = new Planner(cluster).walk(new Pass(cluster, 0, NO_REPORTS), {
+    last: null,
+    delay: 'late',
+  });
+  expect(stepsOf(result).filter((step) => step === 'place')).toHaveLength(placed);
 });

@@ -18,7 +18,7 @@ export type StepName = (typeof STEPS)[number];
 
 /** The value of `Why.rule` for steps that an operator requests. */
 export const BY_HAND = 'operator';
-/** The value of `Why.rule` for promotions that could not wait for a layout. */
+/** The value of `Why.rule` for steps that could not wait for a layout, and so ask for one. */
 export const WITHOUT_LAYOUT = 'without_layout';
 
 const broker = { type: 'id' } as const;

@@ -15,6 +15,8 @@ import { factsOf } from '../planner/host.ts';
 const COUNTS_PER_SLICE = 10_000;
 /** The passes end a fence. If one lasts this long, ms, they may have failed, and so it is ended here. */
 const FENCE_PATIENCE_MS = 2_000;
+/** The pause after a round whose steps were all refused, ms. */
+const REFUSED_MS = 100;
 
 type Options = Omit<PassesOptions, 'host'>;
 
@@ -91,7 +93,8 @@ export class Failover {
       const totals = await writeEntries(this.#entries(rows), premises, this.#options, () => !this.#isOpen);
       if (totals.accepted > 0) return log.info(totals, 'failover written');
       // Shards may wait for seconds, so rounds without a promotion leave half of the thread to other work.
-      this.#notBeforeMs = clock.now() + (clock.now() - beganAtMs);
+      this.#notBeforeMs =
+        clock.now() + Math.max(clock.now() - beganAtMs, totals.refused > 0 ? REFUSED_MS : 0);
     } catch (error) {
       this.#notBeforeMs = clock.now() + state.policy.passIntervalMs;
       if (this.#isOpen) log.warn({ error: String(error) }, 'a failover failed and will be retried');

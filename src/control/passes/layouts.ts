@@ -34,6 +34,7 @@ export class Layouts {
   readonly #options: PassesOptions;
   readonly #parts: Parts;
   readonly #timer: ResettableTimer;
+  readonly #patience: ResettableTimer;
   readonly #waiters = new Set<() => void>();
   #phase: 'idle' | 'computing' | 'writing' | 'closed' = 'idle';
   #beganAtMs = 0;
@@ -44,13 +45,14 @@ export class Layouts {
     this.#options = options;
     this.#parts = parts;
     this.#timer = new ResettableTimer(options.clock);
+    this.#patience = new ResettableTimer(options.clock);
     this.trouble = new Trouble(options.clock);
   }
 
-  /** For how long the layout has been computed, ms; `null` unless it is late. */
+  /** For how long the layout has been under way, ms; `null` unless it is late. */
   get planningForMs(): number | null {
     const elapsedMs = Math.round(this.#options.clock.now() - this.#beganAtMs);
-    return this.#isLate && this.#phase === 'computing' ? Math.max(LAYOUT_PATIENCE_MS, elapsedMs) : null;
+    return this.#isLate ? Math.max(LAYOUT_PATIENCE_MS, elapsedMs) : null;
   }
 
   get postponement(): Postponement | null {
@@ -68,8 +70,9 @@ export class Layouts {
     if (this.#parts.outages().serveFirst.postpones()) return this.#postpone();
     this.#phase = 'computing';
     this.progress = { last: null };
-    const restMs = this.#notBeforeMs - this.#options.clock.now();
-    this.#timer.set(() => unawaited(this.#run()), Math.max(0, restMs));
+    this.#beganAtMs = this.#options.clock.now();
+    this.#patience.set(() => this.#noteLate(), LAYOUT_PATIENCE_MS);
+    this.#timer.set(() => unawaited(this.#run()), Math.max(0, this.#notBeforeMs - this.#beganAtMs));
   }
 
   /** Returns the answer of `fresh`, or `null` if a layout is late or becomes so first. */
@@ -85,6 +88,7 @@ export class Layouts {
     this.#phase = 'closed';
     this.#isLate = false;
     this.#timer.clear();
+    this.#patience.clear();
   }
 
   #postpone(): void {
@@ -100,8 +104,6 @@ export class Layouts {
   async #run(): Promise<void> {
     const { clock, state, log } = this.#options;
     let last: LayoutProgress['last'] = null;
-    this.#beganAtMs = clock.now();
-    this.#timer.set(() => this.#noteLate(), LAYOUT_PATIENCE_MS);
     try {
       last = await this.#layOut();
       this.trouble.noteSuccess();
@@ -112,7 +114,7 @@ export class Layouts {
       if (this.#phase !== 'closed') log.warn({ error: String(error) }, 'a layout failed and will be retried');
     }
     if (this.#phase === 'closed') return;
-    this.#timer.clear();
+    this.#patience.clear();
     this.#phase = 'idle';
     this.#isLate = false;
     this.#report({ last });
@@ -127,7 +129,7 @@ export class Layouts {
     const { laidOut, pending } = decision.open.summary;
     if (this.#phase === 'computing') this.#phase = 'writing';
     // The layout places the new shards now, so the passes no longer do.
-    this.progress = { last: null };
+    if (this.#isLate) this.progress = { last: null, delay: 'writing' };
     if (pending === null) outages().serveFirst.noteAnswered();
     this.latest = { ...laidOut!, revision: this.latest?.revision ?? -1 };
     const { restMs } = await runner.write(decision);
@@ -139,7 +141,7 @@ export class Layouts {
   #noteLate(): void {
     this.#isLate = true;
     for (const wake of this.#waiters) wake();
-    if (this.#phase === 'computing') this.#report({ last: null, delay: 'late' });
+    this.#report({ last: null, delay: this.#phase === 'computing' ? 'late' : 'writing' });
   }
 
   #report(progress: LayoutProgress): void {

@@ -43,7 +43,7 @@ export class Passes {
     return this.#trouble.concern ?? this.layouts.trouble.concern;
   }
 
-  /** Starts the passes. In a dry run, passes plan but write nothing. */
+  /** Starts the passes. In a dry run they write nothing and ask for no layout, so the host's passes must include theirs. */
   start({ isDryRun = false } = {}): void {
     this.#runner.isMuted = isDryRun;
     if (!isDryRun) this.#outages().failover.start();

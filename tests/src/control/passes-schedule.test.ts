@@ -440,3 +440,35 @@ describe('the time until the layout is reached', () => {
     expect(passes.results.timeLeftMs).toBe(500);
   });
 });
+
+describe('a layout', () => {
+  const delays = () => l.planned.map(({ atMs, layouts }) => [atMs, layouts.delay]);
+
+  beforeEach(() => void Object.assign(l, { needsLayout: true, layoutMs: 10_000 }));
+
+  it('keeps no pass waiting, and is late after two seconds', async () => {
+    await l.pass();
+    await l.advance(1_000);
+    l.term.passes.wake();
+    await l.advance(9_000);
+    expect(l.laidOutAtMs).toEqual([0]);
+    expect(delays()).toEqual([
+      [0, undefined],
+      [1_000, undefined],
+      [2_000, 'late'],
+      [10_000, undefined],
+    ]);
+  });
+
+  it('is late two seconds after it was needed, also if it first has to rest', async () => {
+    await l.pass();
+    await l.advance(10_000);
+    l.needsLayout = true;
+    l.term.passes.wake();
+    await l.advance(2_000);
+    expect([l.laidOutAtMs, delays().at(-1)]).toEqual([
+      [0, 12_000],
+      [12_000, 'late'],
+    ]);
+  });
+});
