@@ -35,7 +35,13 @@ describe('under traffic', () => {
     await world.startHost('h2');
     expect(await world.findDamage()).toEqual([]);
     expect(longestPause(world)).toBeLessThan(1_000);
-    expect([world.warnings, asideOn(world, 'h1').length]).toEqual([[], 4]);
+    // A host may have left before it has set its last copy aside. That copy then stays where it is.
+    const logs = world
+      .filesOf('h1')
+      .below('data')
+      .filter((path) => path.endsWith('/log'));
+    expect([world.warnings, logs.length]).toEqual([[], 4]);
+    expect(asideOn(world, 'h1').length).toBeGreaterThanOrEqual(3);
   });
 
   it('in a hand-over the old leader stands by while its followers still follow', async () => {
