@@ -10,7 +10,7 @@ import {
   type Resource,
 } from '../model/index.ts';
 import { withSharers } from '../service/index.ts';
-import { shardsOf } from './cluster.ts';
+import { shardsOf, type Cluster } from './cluster.ts';
 import { byRule, type Pass } from './pass.ts';
 import { askingForLayout, mayLead, place, promote } from './promote.ts';
 
@@ -67,16 +67,26 @@ export function giveOwners(
   // The totals of a worker count all its services, so those are laid out too.
   const sharers = withSharers(resources.filter(isService).map(resourceKey), cluster.workersOf);
   const services = [...sharers].flatMap((key) => cluster.resources.get(key) ?? []).filter(isService);
+  // Likewise, the totals of a broker count all its ephemeral streams.
+  const peers = lost.every(isService) ? [] : listEphemeralStreams(cluster);
+  const streams = [...new Set([...resources.filter((each) => !isService(each)), ...peers])];
   const before = steps.length;
   let untilMs = Infinity;
   // Services do not wait for streams, which get their turn in the next pass.
-  for (const group of [services, resources.filter((each) => !isService(each))]) {
+  for (const group of [services, streams]) {
     if (group.length === 0 || steps.length > before) continue;
     const made = layout(snapshotOf(pass, group), pass.reports);
     takeOwners(pass, made, { vacant, fresh: new Set(fresh) });
     untilMs = Math.min(untilMs, made.expiresAtMs ?? Infinity);
   }
   return untilMs;
+}
+
+/** A stream without rows is left out, because it may be large, and counts in no total yet. */
+function listEphemeralStreams({ resources, assignments }: Cluster): Resource[] {
+  return [...resources].flatMap(([key, each]) =>
+    !each.durable && !isService(each) && assignments.has(`${key}/0`) ? each : [],
+  );
 }
 
 function takeOwners(

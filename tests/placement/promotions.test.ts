@@ -101,3 +101,13 @@ it(`promotions are level within every rank (${scaled(500)} clusters, seed ${SEED
   }
   expect(compared).toBeGreaterThan(10 * scaled(500));
 });
+
+it('ephemeral shards fail over to the brokers that lead fewest, also of other resources', () => {
+  const leaders = ['lost', 'lost', 'lost', 'lost', 'a', 'a', 'a', 'a'];
+  const file = clusterOf({
+    brokers: [LOST, broker('a'), broker('b')],
+    resources: leaders.map((_, r) => resource(`r${r}`, 1, { durable: false })),
+    assignments: leaders.map((id, r) => assignment(`stream:r${r}/0`, [id])),
+  });
+  expect(split(file)).toEqual([0, 4]);
+});
