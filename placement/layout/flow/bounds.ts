@@ -1,5 +1,5 @@
 import { NONE } from '../input/sets.ts';
-import { Offers } from './offers.ts';
+import type { Offers } from './offers.ts';
 import { CostTable, isLess, type Groups, type FlowProblem } from './problem.ts';
 
 /** The bounds of a typical shard are the medians over a sample of this many shards. */
@@ -71,11 +71,11 @@ export class Bounds {
   readonly #vacant: number;
   #nextRow: number;
 
-  constructor(problem: FlowProblem) {
+  constructor(problem: FlowProblem, offers: Offers) {
     const shards = problem.positions.end.length;
     const rows = (this.#rows = new CostTable(ENTRIES * (SAMPLES + 1)));
     this.#problem = problem;
-    this.#offers = new Offers(problem);
+    this.#offers = offers;
     this.#rowOf = new Int32Array(shards).fill(NONE);
     this.#vacant = problem.groupOf.at(-1)!;
     const sample = Array.from({ length: Math.min(shards, SAMPLES) }, (_, i) => ENTRIES * (i + 1));
@@ -186,16 +186,15 @@ export class Bounds {
    * shard's copies that may move, of one kind of move: WITHIN, ACROSS or KNOWN.
    */
   #measure(s: number, row: number): void {
-    const { positions, pinned, costs, groups, groupOf, known } = this.#problem;
+    const { positions, pinned, groups, groupOf, known } = this.#problem;
     const rows = this.#rows;
     const offers = this.#offers;
     for (let entry = 0; entry < ENTRIES; entry++) rows.set(row + entry, Infinity, 0);
-    if (positions.size(s) > 0) costs.select(s);
     const hasKnown = known.beyond(s, positions) > 0;
     for (let position = positions.first[s]!; position < positions.end[s]!; position++) {
       if (pinned[position] === 1) continue;
       const own = groupOf[positions.broker[position]!]!;
-      offers.read(positions.broker[position]!, 0, 0);
+      offers.read(position, 0, 0);
       // One bound covers all brokers of a group that the shard does not know, so they are not visited one by one.
       for (let group = 0; group < groups.length; group++) {
         const major = groups[group]!.length === 0 ? Infinity : offers.major[group]!;
@@ -212,7 +211,7 @@ export class Bounds {
         if (positions.has(s, b)) continue;
         const group = groupOf[b]!;
         if (offers.major[group] === Infinity) continue;
-        rows.lower(row + KNOWN, offers.major[group]!, offers.minor[group]! + costs.at(b));
+        rows.lower(row + KNOWN, offers.major[group]!, offers.minor[group]! + offers.atKnown(i));
       }
     }
   }

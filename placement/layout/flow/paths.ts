@@ -2,7 +2,7 @@ import { NONE } from '../input/sets.ts';
 import type { Network } from './network.ts';
 import { Candidates } from './candidates.ts';
 import type { Potentials } from './potentials.ts';
-import { Offers } from './offers.ts';
+import type { Offers } from './offers.ts';
 import { CostTable, isFree } from './problem.ts';
 import { Takers } from './takers.ts';
 
@@ -59,7 +59,7 @@ export class Paths {
     this.#untried = new Int32Array(nodes);
     this.#candidates = new Candidates(network, potentials);
     this.#takers = new Takers(network.problem, potentials);
-    this.#offers = new Offers(network.problem);
+    this.#offers = potentials.offers;
     this.#unreachedIn = new Int32Array(network.problem.shares.length * network.problem.groups.length);
     this.#unreached = new CostTable(this.#unreachedIn.length);
   }
@@ -253,17 +253,15 @@ export class Paths {
   /** Makes the position the current one, and reads its `#offers`. */
   #takeInHand(r: number, position: number): void {
     const network = this.#network;
-    const { costs, positions } = network.problem;
-    const from = positions.broker[position]!;
+    const from = network.problem.positions.broker[position]!;
     this.#followsBrokers = this.#potentials.followsBrokers(r);
     // A flat resource is not opened yet: most of its positions have no arc to try, and then its cells are not
     // needed. A resource that is balanced alone is open already.
     if (!this.#followsBrokers) network.open(r);
-    costs.select(network.shardOf[position]!);
     const { broker, cell: cells } = this.#potentials;
     const table = this.#followsBrokers ? broker : cells;
     const at = this.#followsBrokers ? from : network.cellOf[position]!;
-    this.#offers.read(from, table.major[at]!, table.minor[at]!);
+    this.#offers.read(position, table.major[at]!, table.minor[at]!);
   }
 
   /**
@@ -283,7 +281,7 @@ export class Paths {
     network.open(r);
     if (major + network.cellStep(r, b, network.count[b]!) !== broker.major[b]) return false;
     if (major !== this.#majorAt(r, b) || minor !== this.#minorAt(b)) return false;
-    return isFree(problem, s, b) && this.#offers.minor[group]! + problem.costs.at(b) === minor;
+    return isFree(problem, s, b) && this.#offers.minor[group]! + this.#offers.at(b) === minor;
   }
 
   /** Follows every tight arc of the position. */
@@ -363,7 +361,7 @@ export class Paths {
     const major = this.#offers.major[group]!;
     if (major !== this.#majorAt(r, b) || !isFree(network.problem, network.shardOf[position]!, b))
       return false;
-    const minor = this.#offers.minor[group]! + network.problem.costs.at(b);
+    const minor = this.#offers.minor[group]! + this.#offers.at(b);
     if (minor !== this.#minorAt(b)) return false;
     const cell = network.cell[b]!;
     const from = network.width + network.cellOf[position]!;

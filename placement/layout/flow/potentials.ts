@@ -39,7 +39,7 @@ export class Potentials {
   /** For each position of a resource that is not flat, 0 if none of the position's arcs is tight. */
   readonly #promising: Uint8Array;
   readonly #network: Network;
-  readonly #offers: Offers;
+  readonly offers: Offers;
   readonly bounds: Bounds;
   /**
    * The potentials of the open resource's cells, by broker. `#loweredIn` has the last round of Bellman-Ford
@@ -57,8 +57,8 @@ export class Potentials {
   constructor(network: Network, unbalanced: readonly number[]) {
     const { problem, width, cellOf } = network;
     this.#network = network;
-    this.#offers = new Offers(problem);
-    this.bounds = new Bounds(problem);
+    this.offers = new Offers(problem);
+    this.bounds = new Bounds(problem, this.offers);
     this.broker = new PotentialTable(problem);
     this.highestMinor = new Float64Array(problem.groups.length);
     this.cell = new CostTable(cellOf.length);
@@ -148,6 +148,7 @@ export class Potentials {
     const { positions, pinned } = this.#network.problem;
     for (let position = positions.first[s]!; position < positions.end[s]!; position++)
       this.#promising[position] = 1 - pinned[position]!;
+    this.offers.forget(s);
     this.bounds.update(s);
     this.#allTypical[r] = 0;
     this.#mayBeUnbalanced[r] = 1 - this.#flat[r]!;
@@ -272,20 +273,20 @@ export class Potentials {
     const known = this.bounds.knownGain(table, from, s, row);
     const others = this.bounds.nonReplicaGain(table, from, row);
     const bound = Math.max(known, others);
-    const gain = bound > 0 ? this.#relaxPosition(table, s, from) : bound;
+    const gain = bound > 0 ? this.#relaxPosition(table, s, position) : bound;
     // A search within one resource tries every position, and needs no candidates.
     if (this.#network.alone !== NONE) return gain;
     if (gain >= 0 && (known >= 0 || bound > 0 || this.bounds.isCheap(s))) candidates.push(position);
     return gain;
   }
 
-  #relaxPosition(table: PotentialTable, s: number, from: number): number {
+  #relaxPosition(table: PotentialTable, s: number, position: number): number {
     const { problem } = this.#network;
-    const { costs, groupOf, known, positions } = problem;
+    const { groupOf, known, positions } = problem;
     const { groups } = table;
-    const offers = this.#offers;
-    costs.select(s);
-    offers.read(from, table.major[from]!, table.minor[from]!);
+    const { offers } = this;
+    const from = positions.broker[position]!;
+    offers.read(position, table.major[from]!, table.minor[from]!);
     let gain = -1;
     for (let group = 0; group < groups.length; group++) {
       const major = offers.major[group]!;
@@ -299,13 +300,13 @@ export class Potentials {
       for (let i = 0; i < members.length; i++) {
         const b = members[i]!;
         if (table.compare(b, major, least) > 0 && isFree(problem, s, b))
-          gain = Math.max(gain, this.#relaxArc(table, b, group));
+          gain = Math.max(gain, this.#relaxArc(table, b, group, offers.at(b)));
       }
       if (table === this.#open) table.survey(group);
     }
     for (let i = known.first[s]!; i < known.end[s]!; i++) {
       const b = known.broker[i]!;
-      if (!positions.has(s, b)) gain = Math.max(gain, this.#relaxArc(table, b, groupOf[b]!));
+      if (!positions.has(s, b)) gain = Math.max(gain, this.#relaxArc(table, b, groupOf[b]!, offers.atKnown(i)));
     }
     return gain;
   }
@@ -314,9 +315,9 @@ export class Potentials {
    * Relaxes one arc, and returns its gain. Only the potential of a cell is lowered here, because the arc from
    * the cell to its broker may cost more.
    */
-  #relaxArc(table: PotentialTable, b: number, group: number): number {
-    const major = this.#offers.major[group]!;
-    const minor = this.#offers.minor[group]! + this.#network.problem.costs.at(b);
+  #relaxArc(table: PotentialTable, b: number, group: number, cost: number): number {
+    const major = this.offers.major[group]!;
+    const minor = this.offers.minor[group]! + cost;
     const gain = minor === Infinity ? -1 : table.compare(b, major, minor);
     if (gain > 0 && table === this.#open) {
       table.set(b, major, minor);

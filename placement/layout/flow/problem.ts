@@ -144,7 +144,7 @@ export interface ShardCosts {
    * shard.
    */
   isCheapest(): boolean;
-  /** The minor cost of a position on the broker; `Infinity` if it is forbidden. */
+  /** The minor cost of a position on the broker, wherever the other positions are; `Infinity` if it is forbidden. */
   at(b: number): number;
   /** A lower bound of `at` for the brokers of a group that are not `known`. */
   nonReplica(group: number): number;
