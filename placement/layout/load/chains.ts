@@ -12,24 +12,13 @@ import { mayGive, mayTake, type Leaderships } from './leaderships.ts';
  * also tries this many brokers.
  */
 const WIDTH = 3;
+/** The steps for which a search is *wide*. After those it tries only chains of one or two hand-overs, with few brokers. */
+const WIDE_STEPS = 20_000;
 /**
- * The steps for which a search is *wide*. After those it tries only chains of one or two hand-overs, with few
- * brokers. A search that has found a chain needs fewer steps, because another chain is seldom much better.
+ * After this many failed searches in a round, each further failure shortens the wide part of a search. The busiest
+ * brokers come first and matter most, and thousands of others may be stuck too.
  */
-const EFFORT: Effort = { toFind: 20_000, toImprove: 10_000 };
-/**
- * After this many failed searches in a round, `toFind` shrinks with each further failure. The busiest brokers
- * come first and matter most, and thousands of others may be stuck too. `toImprove` shrinks likewise with the
- * chains that the round has made, because each of so many chains matters little.
- */
-const FULL_EFFORT = { failures: 4, chains: 200 };
-/** A search that has found a chain and is no longer wide looks at this many more shards. */
-const LAST_SHARDS = 64;
-
-interface Effort {
-  readonly toFind: number;
-  readonly toImprove: number;
-}
+const FULL_SEARCHES = 4;
 /**
  * The weight in the cost of uneven loads below the goal. It is small, so it only decides between chains that
  * are about equal above the goal.
@@ -86,7 +75,6 @@ export class Chains {
   /** For each broker, a shard such that no hotter shard of the broker is left to try. It only saves time. */
   readonly #hottestOpen = new Map<number, number>();
   #failures = 0;
-  #chains = 0;
 
   constructor(state: Leaderships) {
     this.#state = state;
@@ -98,28 +86,22 @@ export class Chains {
    */
   lower(broker: number, task: Task): boolean {
     const state = this.#state;
-    const search = new Search(state, broker, task, this.#fixed, {
-      toFind: EFFORT.toFind * Math.min(1, FULL_EFFORT.failures / (this.#failures + 1)),
-      toImprove: EFFORT.toImprove * Math.min(1, FULL_EFFORT.chains / (this.#chains + 1)),
-    });
+    const wideSteps = WIDE_STEPS * Math.min(1, FULL_SEARCHES / (this.#failures + 1));
+    const search = new Search(state, broker, task, this.#fixed, wideSteps);
     const { shards } = state.totals[broker]!;
     let best: Chain | null = null;
-    let lastShards = LAST_SHARDS;
     for (let i = this.#lastOpen(broker); i >= 0 && state.load[shards[i]!]! >= task.minGain; i--) {
       const shard = shards[i]!;
       const toBeat: number = best?.score ?? 0;
       // Nearly every chain has at least two hand-overs, and the remaining shards are lighter. So none of them
       // can beat the best score.
       if (search.mostSaved(shard) / 2 <= toBeat) break;
-      if (best !== null && !search.isWide() && lastShards-- === 0) break;
-      if (best !== null) state.steps++;
       if (this.#fixed.has(shard) || (this.#scores.get(shard) ?? Infinity) <= toBeat) continue;
       const chain = search.from(shard);
       this.#scores.set(shard, chain?.score ?? 0);
       if (chain !== null && chain.score > toBeat) best = chain;
     }
     if (best === null) this.#failures++;
-    else this.#chains++;
     return this.#make(best);
   }
 
@@ -132,7 +114,7 @@ export class Chains {
     const from = state.leader[shard]!;
     this.#fixed.add(shard);
     if (from === to) return true;
-    const search = new Search(state, from, { goal, minGain: -Infinity }, this.#fixed, EFFORT);
+    const search = new Search(state, from, { goal, minGain: -Infinity }, this.#fixed, WIDE_STEPS);
     return state.mayLead(shard, to) && this.#make(search.from(shard, [to]));
   }
 
@@ -177,9 +159,7 @@ class Search {
   /** The factor on the first broker's cost above the goal. */
   readonly #priority: number;
   /** The search is wide until `Leaderships.steps` reaches this number. */
-  #lastWideStep: number;
-  /** The most that `#lastWideStep` can be once a chain has been found. */
-  readonly #lastImprovingStep: number;
+  readonly #lastWideStep: number;
   /** For each pool, the brokers with free capacity, the least busy first. */
   readonly #leastBusy = new Map<object, readonly number[]>();
   readonly #fixed: ReadonlySet<number>;
@@ -200,7 +180,7 @@ class Search {
     broker: number,
     { goal, minGain }: Task,
     fixed: ReadonlySet<number>,
-    effort: Effort,
+    wideSteps: number,
   ) {
     this.#state = state;
     this.#broker = broker;
@@ -208,8 +188,7 @@ class Search {
     this.#minGain = minGain;
     this.#ceiling = state.loadPerWeight(broker, -minGain);
     this.#priority = fixed.size === 0 ? PRIORITY : 1;
-    this.#lastImprovingStep = state.steps + effort.toImprove;
-    this.#lastWideStep = state.steps + effort.toFind;
+    this.#lastWideStep = state.steps + wideSteps;
     this.#fixed = fixed;
     this.#cheapest = new Float64Array(state.carried.length);
   }
@@ -226,15 +205,15 @@ class Search {
     this.#best = null;
     let links: Link[] = [];
     for (const to of takers) {
-      if (links.length >= 2 * WIDTH && (this.#best !== null || !this.isWide())) break;
+      if (links.length >= 2 * WIDTH && (this.#best !== null || !this.#isWide())) break;
       if (to === this.#broker || !state.mayLead(first, to)) continue;
       links.push(this.#link(null, first, to, 0));
       this.#close(links.at(-1)!);
     }
-    if (!this.isWide()) return this.#best;
+    if (!this.#isWide()) return this.#best;
     this.#cheapest.fill(Infinity);
     for (const { to } of links) this.#cheapest[to] = this.#cost(to, state.load[first]!);
-    for (let length = 3; links.length > 0 && this.isWide(); length++) {
+    for (let length = 3; links.length > 0 && this.#isWide(); length++) {
       const before = this.#best as Chain | null;
       if (before !== null && this.mostSaved(first) / length <= before.score) break;
       const longer = new Map<number, Link>();
@@ -246,7 +225,7 @@ class Search {
     return this.#best;
   }
 
-  isWide(): boolean {
+  #isWide(): boolean {
     return this.#state.steps < this.#lastWideStep;
   }
 
@@ -333,7 +312,6 @@ class Search {
     const score = saved / Math.max(0.5, last.moves);
     if (saved <= 0 && this.#minGain > 0) return;
     if (score > (this.#best?.score ?? -Infinity)) this.#best = { last, score };
-    this.#lastWideStep = Math.min(this.#lastWideStep, this.#lastImprovingStep);
   }
 
   #link(previous: Link | null, shard: number, to: number, cost: number): Link {
