@@ -13,6 +13,9 @@
 import { objectiveList } from '../../model/index.ts';
 import type { Sets } from '../input/sets.ts';
 import type { Attempts, Beginning } from './attempts.ts';
+import { chooseBeyondCaps } from './beyond-caps.ts';
+import { fitsInTheEnd } from './caps.ts';
+import type { CopyTerms } from './copies.ts';
 import { chooseLeaders } from './leaders.ts';
 import { copiesMade, copyParts, leadersHaveCopies, measureObjective } from './objective.ts';
 import { defersBalance } from './whole-sets.ts';
@@ -26,7 +29,7 @@ import { wastesZones } from './regain.ts';
 const ROUNDS = { most: 6, misses: 2 };
 
 /**
- * Makes the first attempt for a large cluster without caps, by choosing the copies before the final leaders.
+ * Makes the first attempt for a large cluster, by choosing the copies before the final leaders.
  * New shards keep their first leaders, which makes the flow of copies much faster.
  */
 export const beginWithCopies: Beginning = (attempts) => {
@@ -41,15 +44,20 @@ export const beginWithCopies: Beginning = (attempts) => {
     if (objectiveList(measureObjective(cluster, targets, places)).every((part) => part === 0))
       return { places, nearest: places };
   }
-  const nearest = { leader, copies: fewestCopies(attempts, leader, (s) => !cluster.isNew(s)) };
+  const nearest = { leader, copies: fewestCopies(attempts, leader, { isLoose: (s) => !cluster.isNew(s) }) };
   if (!targets.classless.some((s) => cluster.isNew(s))) attempts.fewestCopies = nearest.copies;
+  if (attempts.fewestCopies !== undefined && !fitsInTheEnd(cluster, targets, nearest)) {
+    attempts.isFinal = true;
+    const without = (closed: ReadonlySet<number>): Sets => fewestCopies(attempts, leader, { closed });
+    return { places: chooseBeyondCaps(attempts, nearest.copies, without), nearest };
+  }
   const places = leadersHaveCopies(cluster, nearest) ? nearest : attempts.choose({ planned: nearest.copies });
   return { places, nearest };
 };
 
 export function replaceCopiesByHandOvers(attempts: Attempts): void {
   const { cluster, targets, best } = attempts;
-  if (best.copies === attempts.fewestCopies) return;
+  if (attempts.isFinal || best.copies === attempts.fewestCopies) return;
   const today = cluster.copies;
   if (defersBalance(cluster)) {
     if (!leadersHaveCopies(cluster, { ...best, copies: today })) attempts.attempt({ planned: today });
@@ -88,7 +96,11 @@ function hasBalancedCopies({ cluster, targets, best }: Attempts): boolean {
  * Returns the most balanced copies, with the fewest copies made. The given leaders get a copy wherever that
  * costs nothing.
  */
-function fewestCopies(attempts: Attempts, leader: Int32Array, mayLose = (_s: number): boolean => true): Sets {
+function fewestCopies(
+  attempts: Attempts,
+  leader: Int32Array,
+  terms: Pick<CopyTerms, 'isLoose' | 'closed'> = {},
+): Sets {
   const { cluster, targets } = attempts;
   const isFixed = (s: number): boolean => {
     const move = cluster.moves.size > 0 ? cluster.moves.get(s) : undefined;
@@ -98,5 +110,10 @@ function fewestCopies(attempts: Attempts, leader: Int32Array, mayLose = (_s: num
       (leader[s] === cluster.leader[s] && cluster.pool(s).ranksLate(leader[s]!))
     );
   };
-  return attempts.chooseCopies(targets, { leader, isLoose: (s) => mayLose(s) && !isFixed(s), fewest: true });
+  return attempts.chooseCopies(targets, {
+    ...terms,
+    leader,
+    isLoose: (s) => terms.isLoose?.(s) !== false && !isFixed(s),
+    fewest: true,
+  });
 }

@@ -75,7 +75,9 @@ function searchOnce(input: LayoutInput, targets: Targets): Found {
 }
 
 function begin(cluster: LayoutInput, targets: Targets): Attempts {
-  const isPlain = !hasCaps(cluster, targets) && !cluster.keepsLeaders && !defersBalance(cluster);
+  // New shards must fit at once, which only the rounds of `chooseWithinCaps` ensure.
+  const mayOverfill = hasCaps(cluster, targets) && targets.classless.some((s) => cluster.isNew(s));
+  const isPlain = !mayOverfill && !cluster.keepsLeaders && !defersBalance(cluster);
   // A large cluster starts with the copies. It has no time to choose copies for the leaders that move least,
   // only to replace those copies later.
   if (isPlain && !isSmall(cluster)) return new Attempts(cluster, targets, beginWithCopies);
