@@ -1,6 +1,7 @@
 export { BrokerTable } from './input/brokers.ts';
 export type { Pin } from './input/input.ts';
-export { layout, type ComputedLayout } from './layout.ts';
+export type { ComputedLayout } from './computed.ts';
+export { layout } from './layout.ts';
 export { leadersForLoad } from './load/alone.ts';
 export { loadText } from './load/texts.ts';
 export { toleranceToRatio, LoadCount, measureLoadRatios, type LoadRatios } from './load/ratios.ts';

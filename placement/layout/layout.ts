@@ -8,7 +8,8 @@
  *
  * Example: three brokers lead 1, 1 and 10 shards of a stream.
  *
- * 1. `input/` turns the rows into arrays, and `rules/admission.ts` decides which shards take part.
+ * 1. `input/` splits off the services, and turns the rows into arrays.
+ *    `rules/admission.ts` decides which shards take part.
  * 2. `rules/targets.ts` computes each broker's share. Here all three should lead 4 shards.
  * 3. `rules/search.ts` solves one flow for the leaders and one for the copies (`flow/`). A leadership above
  *    or below a share costs far more than a move, and a move to a broker that has a copy costs less than a
@@ -18,18 +19,20 @@
  * 5. `report/aims.ts` gives each of the six shards an *aim*. The walk (`../walk/`) then moves the shards
  *    there.
  */
-import type { Cost, Findings, LayoutHeader, Objective, PlacementSnapshot } from '../model/index.ts';
+import type { PlacementSnapshot } from '../model/index.ts';
+import type { ComputedLayout } from './computed.ts';
 import { balanceDisks, sizeConflicts } from './disks/stage.ts';
 import { LayoutInput, type LateReports, type LayoutLocks } from './input/input.ts';
+import { partsOf } from './input/parts.ts';
 import type { Places } from './input/sets.ts';
-import type { LoadRatios } from './load/findings.ts';
+import { joinLayouts } from './join.ts';
 import { balanceLoad } from './load/stage.ts';
-import { computePrices, type Prices } from './price/price.ts';
+import { computePrices } from './price/price.ts';
 import { keepToBudget } from './price/stage.ts';
-import { listAims, firstLeaders, type ShardAim } from './report/aims.ts';
+import { listAims, firstLeaders } from './report/aims.ts';
 import { cutOffConflict, findZoneConflicts, findRuleConflicts } from './report/conflicts.ts';
-import { computeFigures, type FinalPlaces, type LayoutFigures } from './report/figures.ts';
-import { Reasons } from './report/reasons.ts';
+import { computeFigures, type FinalPlaces } from './report/figures.ts';
+import { PartReasons } from './report/reasons.ts';
 import { listUnmet } from './report/unmet.ts';
 import { makesCopies, snapshotWithoutAbsence, withAbsence } from './rules/absence.ts';
 import { admit, type AdmissionResult } from './rules/admission.ts';
@@ -46,36 +49,6 @@ import type { Stage, Staged } from './stage.ts';
 /** The stages that refine the result of the search by count, in the order in which they run. */
 const STAGES: readonly Stage[] = [evenPairs, balanceDisks, keepToBudget, fitLeaders, balanceLoad];
 
-/** Where every shard should be. */
-export interface ComputedLayout extends Findings, LayoutFigures, Prices {
-  /**
-   * The shards that must change, ordered by resource and then by number. A shard without an aim stays where
-   * its move in flight leaves it.
-   */
-  readonly aims: readonly ShardAim[];
-  /** The keys of the shards that have a `home`, which is a broker that is to get the leadership back. */
-  readonly awayFromHome: readonly string[];
-  /** The ids of the brokers that have given their leaderships away for a while. */
-  readonly absent: readonly string[];
-  readonly reasons: Reasons;
-  readonly objective: { readonly before: Objective; readonly after: Objective };
-  /** The part of `objective` that belongs to the streams. It is absent unless the cluster has both streams and services. */
-  readonly objectiveOfStreams?: ComputedLayout['objective'];
-  /**
-   * How balanced the load is before and after. It is absent unless the policy has a `loadTolerance` and some
-   * shard has a load.
-   */
-  readonly load?: LoadRatios;
-  /** The copies and bytes that `copyBudget` or `copyBudgetBytes` leaves for later layouts, if any. */
-  readonly deferred?: Cost;
-  readonly skipBalancingCopies: LayoutHeader['sparesCopies'];
-  /**
-   * The cluster time (ms) at which time alone asks for a new layout: re-replication is due, a failure stops
-   * counting, or a new cluster stops waiting for brokers. `null`: never.
-   */
-  readonly expiresAtMs: number | null;
-}
-
 /**
  * Decides where every shard should be. The function is pure: the same rows give the same layout on every
  * machine, in whatever order they come.
@@ -90,8 +63,12 @@ export function layout(
   reports?: LateReports,
   locks?: LayoutLocks,
 ): ComputedLayout {
-  const input = new LayoutInput(snapshot, reports, locks);
-  return computeLayout(admit(input, { reserves: true })) ?? computeLayout(admit(input))!;
+  const parts = partsOf(snapshot);
+  const made = parts.map((part) => {
+    const input = new LayoutInput(part, reports, locks);
+    return computeLayout(admit(input, { reserves: true })) ?? computeLayout(admit(input))!;
+  });
+  return made.length === 1 ? made[0]! : joinLayouts(parts, made);
 }
 
 /**
@@ -149,7 +126,7 @@ function computeLayout(
     aims,
     awayFromHome: [...cluster.preferredLeaders.keys()].map((s) => cluster.shards.key(s)),
     absent: cluster.absent.map((b) => cluster.brokers.id(b)),
-    reasons: new Reasons(cluster, targets),
+    reasons: new PartReasons(cluster, targets),
     ...computeFigures(cluster, targets, end, staged.proofs),
     ...computePrices(cluster, targets, end),
     ...(deferred && { deferred }),

@@ -50,4 +50,4 @@ export * from './shard/row.ts';
 export * from './shard/step.ts';
 export * from './shard/write.ts';
 export * from './snapshot.ts';
-export { hasWorkerLabel, worksOn } from './broker/workers.ts';
+export { hasWorkerLabel, namedResources, worksOn } from './broker/workers.ts';

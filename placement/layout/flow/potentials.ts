@@ -306,7 +306,8 @@ export class Potentials {
     }
     for (let i = known.first[s]!; i < known.end[s]!; i++) {
       const b = known.broker[i]!;
-      if (!positions.has(s, b)) gain = Math.max(gain, this.#relaxArc(table, b, groupOf[b]!, offers.atKnown(i)));
+      if (!positions.has(s, b))
+        gain = Math.max(gain, this.#relaxArc(table, b, groupOf[b]!, offers.atKnown(i)));
     }
     return gain;
   }

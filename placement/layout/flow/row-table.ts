@@ -32,7 +32,8 @@ export class RowTable {
     if (found !== undefined && this.#isDraft(found)) return found;
     const row = this.#end;
     this.#end += this.draft.length;
-    if (this.#end > this.values.length) this.values = new Float64Array(this.values.buffer.transferToFixedLength(16 * this.#end));
+    if (this.#end > this.values.length)
+      this.values = new Float64Array(this.values.buffer.transferToFixedLength(16 * this.#end));
     this.values.set(this.draft, row);
     this.#rowOfHash.set(hash >> 2, row);
     return row;

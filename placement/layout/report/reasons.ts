@@ -1,6 +1,8 @@
 import {
   hasWorkerLabel,
   isLive,
+  resourceKey,
+  splitShard,
   type MoveRole,
   type PlacementSnapshot,
   type Reason,
@@ -10,6 +12,7 @@ import { isLess } from '../flow/problem.ts';
 import { admit } from '../rules/admission.ts';
 import { RANK, type BrokerTable } from '../input/brokers.ts';
 import { LayoutInput } from '../input/input.ts';
+import { partsOf } from '../input/parts.ts';
 import { NONE } from '../input/sets.ts';
 import { outside, type Shares } from '../input/shares.ts';
 import type { LoadRatios } from '../load/ratios.ts';
@@ -83,15 +86,34 @@ interface MoveEnds {
 
 type Counts = Readonly<Record<MoveRole, Int32Array>>;
 
-/** Returns an explainer for the rows and moves of a snapshot. Building it reads all rows. */
+/** Explains rows and moves with the counts of one snapshot, on demand, so that the log need not carry texts. */
+export type Reasons = Pick<PartReasons, 'why' | 'place'>;
+
+/** Returns an explainer for the rows and moves of a snapshot. The first question about a part reads all its rows. */
 export function reasons(snapshot: PlacementSnapshot, late: ReadonlySet<string> = new Set()): Reasons {
-  const cluster = new LayoutInput(snapshot, { unheard: new Set(), unconfirmed: new Map(), late });
-  const { admitted } = admit(cluster);
-  return new Reasons(admitted, computeTargets(admitted));
+  const parts = partsOf(snapshot);
+  const reports = { unheard: new Set<string>(), unconfirmed: new Map(), late };
+  const reasonsOf = memoized((i: number): Reasons => {
+    const { admitted } = admit(new LayoutInput(parts[i]!, reports));
+    return new PartReasons(admitted, computeTargets(admitted));
+  });
+  return reasonsByPart(parts, reasonsOf);
 }
 
-/** Explains rows and moves with the counts of one snapshot, on demand, so that the log need not carry texts. */
-export class Reasons {
+/** Returns an explainer that passes each question on to that of the shard's part. */
+export function reasonsByPart(
+  parts: readonly PlacementSnapshot[],
+  reasonsOf: (part: number) => Reasons,
+): Reasons {
+  const partOf = new Map(
+    parts.slice(1).flatMap(({ resources }, i) => resources.map((row) => [resourceKey(row), i + 1])),
+  );
+  const about = (shard: string): Reasons => reasonsOf(partOf.get(splitShard(shard).resource) ?? 0);
+  return { why: (move) => about(move.shard).why(move), place: (shard) => about(shard).place(shard) };
+}
+
+/** The `Reasons` of one part of a cluster. */
+export class PartReasons {
   readonly #cluster: LayoutInput;
   readonly #targets: Targets;
   #counted: Counts | undefined;
