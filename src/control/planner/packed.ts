@@ -51,14 +51,19 @@ function pickOtherFields(row: Assignment): Partial<Assignment> | null {
  * @param share - returns one shared string for all equal broker ids, to save memory
  */
 export function unpackAssignments(text: string, share: (id: string) => string): Assignment[] {
+  // The lists are changed in place, because `Array.from` would give each room for 17 brokers.
+  const shareAll = (ids: string[]): string[] => {
+    for (let at = 0; at < ids.length; at++) ids[at] = share(ids[at]!);
+    return ids;
+  };
   return (JSON.parse(text) as PackedAssignment[]).map((packed) => {
     const [shard, leader, copies, inSync, generation, epoch, state, failedMoves, rest] = packed;
-    const replicas = Array.from(copies, share);
+    const replicas = shareAll(copies);
     const row = {
       shard,
       leader: share(leader),
       replicas,
-      inSync: inSync === null ? replicas : Array.from(inSync, share),
+      inSync: inSync === null ? replicas : shareAll(inSync),
       generation,
       epoch,
       state,
