@@ -14,8 +14,10 @@ import { fileURLToPath } from 'node:url';
 import { AdminClient } from 'evenkeel/client';
 
 const EVENKEEL = fileURLToPath(new URL('main.js', import.meta.resolve('evenkeel')));
+const SHARDS = 3;
 const AGENT = fileURLToPath(new URL('agent.ts', import.meta.url));
 const { VALKEY_SERVER, VALKEY_SECRET = randomUUID(), NODE_PORT = '7401', PEER_PORT = '7501' } = process.env;
+const { VALKEY_PASSWORD = 'example', GATE_PORT = '7100' } = process.env;
 
 const server = (VALKEY_SERVER ? [VALKEY_SERVER] : ['valkey-server', 'redis-server']).find(
   (name) => spawnSync(name, ['--version']).status === 0,
@@ -24,7 +26,7 @@ if (server === undefined) throw new Error('install valkey-server or redis-server
 
 const directory = mkdtempSync(join(tmpdir(), 'evenkeel-valkey-'));
 const address = `127.0.0.1:${NODE_PORT}`;
-const shared = { EVENKEEL_ENDPOINTS: address, VALKEY_SERVER: server, VALKEY_SECRET };
+const shared = { EVENKEEL_ENDPOINTS: address, VALKEY_SERVER: server, VALKEY_SECRET, VALKEY_PASSWORD };
 const children: ChildProcess[] = [];
 process.on('exit', () => {
   for (const child of children) child.kill('SIGKILL');
@@ -54,15 +56,19 @@ const node = start([
 await once(node.stdout, 'data');
 
 const agents = ['h1', 'h2', 'h3'];
-for (const id of agents) {
+for (const [n, id] of agents.entries()) {
   const { pid } = start(['--import', 'tsx', AGENT], {
     EVENKEEL_ID: id,
+    GATE_PORT: `${Number(GATE_PORT) + SHARDS * n}`,
     EVENKEEL_DATA_DIR: join(directory, id),
   });
   console.log(`the agent ${id} is process ${pid}`);
 }
 const admin = new AdminClient({ endpoints: address });
 while ((await admin.call('broker.list')).items.length < agents.length) await sleep(200);
+await evenkeel(`stream create kv --shards ${SHARDS} --wait-timeout 60s`);
+const { addresses, shardId } = await admin.call('resolve', { name: 'kv', key: 'visits' });
 admin.close();
-await evenkeel('stream create kv --shards 3 --wait-timeout 60s');
+const port = Number(addresses['data']?.split(':')[1]) + Number(shardId.split('/')[1]);
+console.log(`try: ${server.replace(/server$/, 'cli')} -p ${port} --pass ${VALKEY_PASSWORD} incr visits`);
 console.log(`ready: the stream kv runs on ${server}, with its data in ${directory}`);

@@ -1,12 +1,17 @@
 // Runs the agent of examples/valkey with real nodes and servers. `VALKEY_SERVER` chooses the server.
-import { readFileSync, rmSync } from 'node:fs';
+import { spawn, spawnSync } from 'node:child_process';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Valkey } from 'iovalkey';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { freePorts, Process, until } from '../support/processes/cluster.ts';
 import { needs, lacksProgram } from '../support/processes/installed.ts';
-import { EXAMPLE, SERVER, Traffic, ValkeyHosts, WITH_TSX } from '../support/processes/valkey.ts';
+import { Link, throughLinks } from '../support/processes/link.ts';
+import { isRunning } from '../support/processes/sidecars.ts';
+import { EXAMPLE, PASSWORD, SERVER, Traffic, ValkeyHosts, WITH_TSX } from '../support/processes/valkey.ts';
+
+const PYTHON = '/usr/bin/python3';
 
 beforeEach((context) => {
   if (SERVER === undefined) lacksProgram(context, 'neither valkey-server nor redis-server is installed');
@@ -25,7 +30,7 @@ it('loses and doubles no acknowledged write, whatever happens to the hosts', asy
   const hosts = await start(['h1', 'h2', 'h3']);
   const { cluster } = hosts;
   await hosts.create('kv', 4);
-  const traffic = new Traffic(hosts, 'kv', 4);
+  const traffic = new Traffic(hosts, 4);
   onTestFinished(() => traffic.stop());
   const figures: string[] = [];
   const leader = async (): Promise<string> => (await hosts.shards())[0]?.leader ?? '';
@@ -46,6 +51,16 @@ it('loses and doubles no acknowledged write, whatever happens to the hosts', asy
       await hosts.settled('a hand-over');
     }
   });
+  await step('a deploy', async () => {
+    for (const id of ['h1', 'h2', 'h3']) {
+      expect(await hosts.agent(id).kill('SIGTERM')).toEqual({ code: 0, signal: null });
+      hosts.startAgent(id);
+      await traffic.flows();
+      await hosts.settled(`the restart of ${id}`);
+    }
+  });
+  // A client that sent these again would double them.
+  expect(await traffic.takeUnanswered(), 'writes that a planned hand-over has left unanswered').toEqual([]);
   await step('a join', async () => {
     hosts.startAgent('h4');
     await until(
@@ -81,6 +96,24 @@ it('loses and doubles no acknowledged write, whatever happens to the hosts', asy
     await traffic.flows();
     hosts.agent(id).child.kill('SIGCONT');
   });
+  await step('an agent that is cut off from the nodes', async () => {
+    const id = await leader();
+    const links = await Promise.all(
+      [0, 1, 2].map((n) => Link.open(Number(cluster.address(n).split(':')[1]))),
+    );
+    onTestFinished(() => links.forEach((link) => link.close()));
+    const through = throughLinks(links);
+    await hosts.agent(id).kill('SIGTERM');
+    hosts.startAgent(id, { ...through, NODE_OPTIONS: `${through['NODE_OPTIONS']} --import tsx` });
+    const leads = async () =>
+      (await hosts.shards()).some((row) => row.leader === id && row.state === 'active');
+    await until('its leaderships to return', leads, 120_000);
+    await traffic.flows();
+    for (const link of links) link.cut();
+    await until('other leaders', async () => !(await leads()));
+    await traffic.flows();
+    for (const link of links) link.mend();
+  });
   await step('an empty disk', async () => {
     const id = await leader();
     await hosts.agent(id).kill('SIGKILL');
@@ -104,7 +137,7 @@ it('loses and doubles no acknowledged write, whatever happens to the hosts', asy
 it('loses no acknowledged write, and goes on, if links between the hosts are cut', async () => {
   const hosts = await start(['h1', 'h2', 'h3'], { throughRelays: true });
   await hosts.create('kv', 1);
-  const traffic = new Traffic(hosts, 'kv', 1);
+  const traffic = new Traffic(hosts, 1);
   onTestFinished(() => traffic.stop());
   const row = async () => (await hosts.shards())[0]!;
   const { leader, replicas } = await row();
@@ -148,7 +181,7 @@ it('loses no acknowledged write, and goes on, if links between the hosts are cut
 it('acknowledges no write while a follower has its snapshot only in memory', async () => {
   const hosts = await start(['h1', 'h2']);
   await hosts.create('kv', 1, '--replication-factor 2 --min-in-sync 2');
-  await hosts.call('kv', ['SET', 'key', 'old']);
+  await hosts.call(['SET', 'key', 'old']);
   const [{ copyAddress = '' } = {}] = hosts.router.route('kv', 'key')?.followers ?? [];
   const follower = hosts.connect('kv', copyAddress);
   const { copyAddress: leaderAddress = '' } = hosts.router.route('kv', 'key') ?? {};
@@ -162,7 +195,7 @@ it('acknowledges no write while a follower has its snapshot only in memory', asy
     await follower.multi().replicaof('NO', 'ONE').call('REPLICAOF', leaderAddress.split(':')).exec();
     await until('the rewrite', async () => (await follower.info()).includes('aof_rewrite_in_progress:1'));
     let outcome = 'waits';
-    hosts.call('kv', ['SET', 'key', 'new']).then(
+    hosts.call(['SET', 'key', 'new']).then(
       () => (outcome = 'acknowledged'),
       () => (outcome = 'refused'),
     );
@@ -178,60 +211,80 @@ it('acknowledges no write while a follower has its snapshot only in memory', asy
     await follower.config('SET', 'rdb-key-save-delay', 0, 'appendonly', 'no');
   }
   await follower.config('SET', 'appendonly', 'yes');
-  await until('writes again', async () => (await hosts.call('kv', ['SET', 'key', 'newer'])) === 'OK');
+  await until('writes again', async () => (await hosts.call(['SET', 'key', 'newer'])) === 'OK');
 });
 
-it('keeps two streams on the same hosts apart, and refuses what could harm a copy', async () => {
+it('keeps clients from what could harm a copy, and from the servers of other shards', async () => {
   const hosts = await start(['h1', 'h2']);
-  for (const name of ['kv', 'other']) {
-    await hosts.create(name, 1, '--replication-factor 2');
-    await hosts.call(name, ['SET', 'name', name]);
-  }
+  for (const name of ['kv', 'other']) await hosts.create(name, 1, '--replication-factor 2');
+  for (const key of ['name', '', 'e', 'evenkeel:', 'evenkeel:positions', 'evenkeel:positioN'])
+    expect(await hosts.call(['SET', key, 'kv']), key).toBe('OK');
   for (const command of [
     ['REPLICAOF', 'NO', 'ONE'],
+    ['FAILOVER'],
     ['CONFIG', 'SET', 'appendonly', 'no'],
+    ['CLIENT', 'PAUSE', '1000'],
     ['FLUSHALL', 'SYNC'],
+    ['SWAPDB', '0', '1'],
     ['HSET', 'evenkeel:position', 'end', '0'],
     ['DEL', 'name', 'evenkeel:position'],
-    ['DEL', 'name', ['evenkeel:position']],
+    ['RENAME', 'name', 'evenkeel:position'],
+    ['EVAL', 'return redis.call("DEL", "evenkeel:position")', '0'],
   ])
-    await expect(hosts.call('kv', command), String(command)).rejects.toThrow('400');
-  await expect(hosts.call('kv', ['INCR', 'name'])).rejects.toThrow('not an integer');
-  for (const name of ['kv', 'other']) expect(await hosts.call(name, ['GET', 'name'])).toBe(name);
+    await expect(hosts.call(command), String(command)).rejects.toThrow(/NOPERM|can't access|no permissions/i);
+  expect(await hosts.call(['GET', 'name'])).toBe('kv');
 
-  const { copyAddress = '' } = hosts.router.route('kv', 'name') ?? {};
-  const stranger = new Valkey(copyAddress, { enableReadyCheck: false, retryStrategy: () => null });
+  const stranger = new Valkey(hosts.gateOf('name'), { enableReadyCheck: false, retryStrategy: () => null });
   onTestFinished(() => stranger.disconnect());
   await expect(stranger.set('name', 'x')).rejects.toThrow('NOAUTH');
-  await expect(stranger.auth(hosts.passwordOf('other'))).rejects.toThrow('WRONGPASS');
-  expect(await stranger.auth(hosts.passwordOf('kv'))).toBe('OK');
+  await expect(stranger.auth('agent', PASSWORD)).rejects.toThrow('WRONGPASS');
+  await expect(stranger.auth('agent', hosts.passwordOf('other'))).rejects.toThrow('WRONGPASS');
+  expect(await stranger.auth(PASSWORD)).toBe('OK');
+});
+
+it('raises the position with every acknowledged write, and with no read', async () => {
+  const hosts = await start(['h1', 'h2']);
+  await hosts.create('kv', 1, '--replication-factor 2');
+  const [{ copyAddress = '' } = {}] = hosts.router.route('kv', 'key')?.followers ?? [];
+  const follower = hosts.connect('kv', copyAddress);
+  const positionAfter = async (...command: string[]) => {
+    await hosts.call(command);
+    return Number(await follower.hget('evenkeel:position', 'end'));
+  };
+  const first = await positionAfter('INCR', 'key');
+  const second = await positionAfter('INCR', 'key');
+  expect(second).toBeGreaterThan(first);
+  expect(await positionAfter('GET', 'key')).toBe(second);
 });
 
 it('passes broker check', async () => {
   const agent = [process.execPath, '--import', 'tsx', join(EXAMPLE, 'agent.ts')];
-  const env = { VALKEY_SERVER: SERVER ?? '', VALKEY_SECRET: 'for the check' };
+  const env = { VALKEY_SERVER: SERVER ?? '', VALKEY_SECRET: 'for the check', VALKEY_PASSWORD: PASSWORD };
   const check = new Process(['broker', 'check', '--step-timeout', '60s', '--', ...agent], env);
   await check.exited;
   expect(check.stdout + check.stderr).toContain('no rule was broken');
 });
 
-it('starts a cluster with one command, on which the client counts', async () => {
+it('starts a cluster with one command, on which the stock clients count', async (context) => {
+  if (spawnSync(PYTHON, ['-c', 'import redis']).status !== 0)
+    lacksProgram(context, 'redis-py is not installed');
   const [NODE_PORT = '', PEER_PORT = ''] = (await freePorts(2)).map(String);
-  const cluster = new Process([], { ...WITH_TSX, NODE_PORT, PEER_PORT }, join(EXAMPLE, 'cluster.ts'));
+  const ports = { NODE_PORT, PEER_PORT, GATE_PORT: '9700' };
+  const cluster = new Process([], { ...WITH_TSX, ...ports }, join(EXAMPLE, 'cluster.ts'));
   onTestFinished(async () => void (await cluster.kill('SIGTERM')));
   await cluster.line(/^ready/);
   expect(cluster.stderr).not.toContain('warning');
-  const env = { ...WITH_TSX, EVENKEEL_ENDPOINTS: `127.0.0.1:${NODE_PORT}` };
-  const client = new Process([], env, join(EXAMPLE, 'client.ts'));
-  onTestFinished(async () => void (await client.kill()));
-  await client.line(/^visitor-\d \d+ on h\d and h\d h\d$/);
-});
+  const advice = (await cluster.line(/^try: /)).slice('try: '.length);
+  expect(spawnSync(advice, { shell: true, encoding: 'utf8' }).stdout).toBe('1\n');
 
-/** A process that has ended stays listed as a zombie until somebody reaps it. */
-function isRunning(pid: number): boolean {
-  try {
-    return !/\) Z /.test(readFileSync(`/proc/${pid}/stat`, 'utf8'));
-  } catch {
-    return false;
-  }
-}
+  const env = { ...process.env, EVENKEEL_ENDPOINTS: `127.0.0.1:${NODE_PORT}`, VALKEY_PASSWORD: 'example' };
+  const client = spawn(PYTHON, [join(EXAMPLE, 'client.py')], { env, stdio: ['ignore', 'pipe', 'inherit'] });
+  onTestFinished(() => void client.kill());
+  let output = '';
+  client.stdout.on('data', (text) => (output += text));
+  const allReach = (count: number) => async () =>
+    output.match(new RegExp(`^visitor-\\d ${count}$`, 'gm'))?.length === 10;
+  await until('a count of every key', allReach(1));
+  process.kill(Number(/h1 is process (\d+)/.exec(cluster.stdout)?.[1]), 'SIGTERM');
+  await until('further counts without h1', allReach(4));
+});

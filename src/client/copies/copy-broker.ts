@@ -25,6 +25,8 @@ import { asLogPosition } from './comparison.ts';
 import { CopyProber } from './copy-prober.ts';
 import type { Copy, CopyWork, ShardRef } from './copy.ts';
 import { NO_POSITION, type CopyDirectory, type Entry } from './directory.ts';
+import { Gate, type GateOptions } from './gate.ts';
+import type { GateHost } from './gated-connection.ts';
 import type { LedCopy } from './led-copy.ts';
 import { ManagedCopy, type CopyHost } from './managed-copy.ts';
 import { labelsOf, type CopiesOptions } from './options.ts';
@@ -51,6 +53,7 @@ export class CopyBroker<C extends Copy> {
   readonly #around: Surroundings;
   readonly #host: CopyHost<C>;
   readonly #copies = new Map<string, ManagedCopy<C>>();
+  readonly #gate: Gate | null;
   readonly #addresses: SendQueue;
   readonly #leaseEnd: ResettableTimer;
   readonly #keepDroppedMs: number;
@@ -98,6 +101,7 @@ export class CopyBroker<C extends Copy> {
     this.#client = client;
     this.#leaseEnd = new ResettableTimer(clock);
     this.#addresses = new SendQueue(client, clock, (shards) => this.#sendAddresses(shards));
+    this.#gate = options.gate === undefined ? null : this.#createGate(options.gate);
     this.#host = {
       self: id,
       clock: awake,
@@ -107,6 +111,7 @@ export class CopyBroker<C extends Copy> {
       client,
       directory,
       open,
+      gate: this.#gate,
       uncompared,
       standing,
       questions: new DiscardQuestions(client, clock),
@@ -174,8 +179,22 @@ export class CopyBroker<C extends Copy> {
 
   readonly #quiesce = (): boolean => {
     this.#isQuiescing = true;
+    this.#gate?.drain();
     return [...this.#copies.values()].every(({ led }) => led?.isIdle ?? true);
   };
+
+  #createGate(options: GateOptions): Gate {
+    const { connecting, directory } = this.#around;
+    const host: GateHost = {
+      clock: connecting.clock,
+      beforeWrite: () => directory.seen.flush(),
+      countLoad: (led) => this.member.loads.add(led, 1),
+    };
+    return new Gate(options, host, (shard) => {
+      const copy = this.#copies.get(shard);
+      return copy === undefined ? null : this.#servedBy(copy);
+    });
+  }
 
   #servedBy({ led }: ManagedCopy<C>): LedCopy | null {
     return led?.row.state === 'active' && !this.#isQuiescing ? led : null;
@@ -226,7 +245,11 @@ export class CopyBroker<C extends Copy> {
 
   #noteLeadership(shard: string, leadership: Leadership | null): void {
     const { led, confirmer, reporter } = this.member;
-    if (leadership === null) return void led.delete(shard);
+    if (leadership === null) {
+      this.#gate?.leadershipEnded(shard);
+      return void led.delete(shard);
+    }
+    if (leadership.row.state === 'draining') this.#gate?.drain(shard);
     led.set(shard, leadership);
     if (leadership.row.state === 'assigning') confirmer.opened(shard);
     reporter.changed(shard);

@@ -9,6 +9,7 @@ import { CopyBroker } from './copy-broker.ts';
 import type { Copy, CopyWork, ShardRef } from './copy.ts';
 import { CopyDirectory } from './directory.ts';
 import { SYSTEM_FILES, type Files } from './files.ts';
+import { checkGateOptions } from './gate.ts';
 import { COPIES_RULES, type CopiesOptions } from './options.ts';
 
 /** A running broker whose engine replicates by itself. Shards go by their present names, such as `stream:orders/3`. */
@@ -62,6 +63,7 @@ export async function manageCopiesOn<C extends Copy>(
   options: CopiesOptions<C>,
 ): Promise<ManagedCopies<C>> {
   checkOptions('manageCopies', options, COPIES_RULES);
+  if (options.gate !== undefined) checkGateOptions(options.gate);
   const { id, clusterId, timeoutMs, random = createSystemRandom(), log = createWarningLog(id) } = options;
   const connecting = resolveConnecting(options);
   const { clock } = connecting;

@@ -18,6 +18,7 @@ import { CopyCondition } from './condition.ts';
 import type { Copy, NewCopy, Position } from './copy.ts';
 import type { CopyDirectory, Entry } from './directory.ts';
 import { Engine, unlessAborted, type Limits } from './engine.ts';
+import type { Gate } from './gate.ts';
 import { LedCopy } from './led-copy.ts';
 import { DROP, roleOf, rowOf, STAND_BY, type Role } from './roles.ts';
 
@@ -42,6 +43,7 @@ export interface CopyHost<C extends Copy> {
   readonly questions: DiscardQuestions;
   readonly standing: () => Standing;
   readonly open: (copy: NewCopy) => C | Promise<C>;
+  readonly gate: Pick<Gate, 'open' | 'close'> | null;
   /** Called when a copy has begun or ceased to lead, or its leadership has a new row. */
   readonly onLeadership: (shard: string, leadership: Leadership | null) => void;
   /** Called when a leadership may have something to report. */
@@ -225,7 +227,7 @@ export class ManagedCopy<C extends Copy> {
   }
 
   async #open(): Promise<number> {
-    const { clock, directory, limits, open, onOpened } = this.#host;
+    const { clock, directory, limits, open, gate, onOpened } = this.#host;
     const { shard, slot } = this.entry;
     if (clock.now() < this.#atMs.reopen) return this.#atMs.reopen - clock.now();
     const path = await directory.prepare(this.entry);
@@ -244,6 +246,7 @@ export class ManagedCopy<C extends Copy> {
       throw error;
     }
     this.#engine.check();
+    if (gate !== null) await gate.open(shard, this.#engine.copy.address);
     this.#has = STAND_BY.key;
     const shown = asLogPosition(this.entry.position);
     const position = asLogPosition(await this.#readPosition(this.#engine));
@@ -458,6 +461,7 @@ export class ManagedCopy<C extends Copy> {
   async #close(): Promise<void> {
     const engine = this.#engine;
     this.#leaveRole();
+    this.#host.gate?.close(this.entry.shard);
     this.#engine = null;
     this.condition.begin('loading');
     try {

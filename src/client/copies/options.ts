@@ -14,6 +14,7 @@ import {
 } from '../connecting/option-checks.ts';
 import type { BrokerLog } from '../replica/log.ts';
 import type { Copy, NewCopy } from './copy.ts';
+import type { GateOptions } from './gate.ts';
 
 /** The options of `manageCopies`. */
 export interface CopiesOptions<C extends Copy> extends ConnectionOptions {
@@ -27,6 +28,8 @@ export interface CopiesOptions<C extends Copy> extends ConnectionOptions {
   readonly open: (copy: NewCopy) => C | Promise<C>;
   /** Where clients reach your own API, by name, such as `{ data: 'http://10.0.0.7:8080' }`. Routers see these. */
   readonly addresses?: Readonly<Record<string, string>> | undefined;
+  /** Opens a TCP port for each shard, through which the engine's stock clients reach its leader safely. */
+  readonly gate?: GateOptions | undefined;
   /** The broker's rack or zone. */
   readonly zone?: string | undefined;
   /** The broker's share of the shards, relative to the other brokers: 1 to 1,000; 1 by default. */
@@ -39,13 +42,13 @@ export interface CopiesOptions<C extends Copy> extends ConnectionOptions {
   readonly answerMs?: number | undefined;
   /** How long `standBy` and `lead` may take, and `follow` may go without a call of `onProgress`, ms; 30,000 by default. */
   readonly roleMs?: number | undefined;
-  /** How long a hand-over waits for the work of `run`, ms; 5,000 by default, at most 60,000. Longer calls end with `outcome_unknown`. */
+  /** How long a hand-over waits for the work of `run` and the answers in the gate, ms; 5,000 by default, at most 60,000. Longer calls end with `outcome_unknown`. */
   readonly handOverMs?: number | undefined;
   /** With `true`, the default, the cluster refuses more shards for this broker's resources, since nothing would move their keys' data. */
   readonly fixedShards?: boolean | undefined;
   /** How long a copy that is set aside stays on the disk, unless it is kept for an operator, ms; a day by default. */
   readonly keepDroppedMs?: number | undefined;
-  /** With `true`, the shards of a crashed broker need not wait for its lease. Set it only if all reads and writes pass through `run`. */
+  /** With `true`, the shards of a crashed broker need not wait for its lease. Set it only if all reads and writes pass through `run` or the gate. */
   readonly reportDeath?: boolean | undefined;
   /** How long joining may take, ms; 10,000 by default. */
   readonly timeoutMs?: number | undefined;
@@ -61,6 +64,7 @@ export const COPIES_RULES: Rules<CopiesOptions<Copy>> = {
   directory: required(TEXT),
   open: required(FUNCTION),
   addresses: OBJECT,
+  gate: OBJECT,
   maxShards: wholeNumber(0),
   answerMs: wholeNumber(100, 600_000),
   roleMs: wholeNumber(100, 3_600_000),

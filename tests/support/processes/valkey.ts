@@ -13,8 +13,9 @@ export const SERVER =
   process.env['VALKEY_SERVER'] ?? findProgram('valkey-server') ?? findProgram('redis-server');
 export const WITH_TSX = { NODE_OPTIONS: '--import tsx' };
 const SECRET = 'for the test';
-/** The servers of `h1` listen from 9,320, and so on. That is below `freePorts`, and only one test file uses these ports. */
-const PORTS = { first: 9_300, perHost: 20 };
+export const PASSWORD = 'of the "clients"';
+/** The servers of `h1` listen from 9,320 and its gates from 9,520, and so on. That is below `freePorts`, and only one test file uses these ports. */
+const PORTS = { first: 9_300, perHost: 20, toGates: 200 };
 const firstPortOf = (id: string): number => PORTS.first + PORTS.perHost * Number(id.slice(1));
 
 /** Three nodes, and agents of the Valkey example. */
@@ -62,7 +63,9 @@ export class ValkeyHosts {
       EVENKEEL_DATA_DIR: join(this.cluster.directory, id),
       VALKEY_SERVER: SERVER ?? '',
       VALKEY_SECRET: SECRET,
+      VALKEY_PASSWORD: PASSWORD,
       VALKEY_PORT: String(firstPortOf(id)),
+      GATE_PORT: String(firstPortOf(id) + PORTS.toGates),
       ...more,
     };
     const agent = new Process([], env, join(EXAMPLE, 'agent.ts'));
@@ -102,7 +105,7 @@ export class ValkeyHosts {
 
   /** Connects straight to a server of shard 0. */
   connect(resource: string, address: string): Valkey {
-    const options = { password: this.passwordOf(resource), retryStrategy: () => null };
+    const options = { username: 'agent', password: this.passwordOf(resource), retryStrategy: () => null };
     const connection = new Valkey(address, options).on('error', () => {});
     this.#connections.push(connection);
     return connection;
@@ -144,20 +147,28 @@ export class ValkeyHosts {
     });
   }
 
-  /** Sends a command through a gate. Its second word is the key. */
-  async call(resource: string, command: readonly unknown[], patienceMs = 60_000): Promise<unknown> {
-    const key = String(command[1]);
-    const response = await this.router.send(resource, key, ({ address, shardId }) =>
-      fetch(`${address}/${shardId}`, {
-        method: 'POST',
-        headers: { 'content-type': 'application/json' },
-        body: JSON.stringify(command),
-        signal: AbortSignal.timeout(patienceMs),
-      }),
-    );
-    const { result, error } = (await response.json()) as { result?: unknown; error?: string };
-    if (error !== undefined) throw new Error(`${response.status}: ${error}`);
-    return result;
+  /** Returns the port of the gate of the key's shard, on its leader. */
+  gateOf(key: string): number {
+    const route = this.router.route('kv', key);
+    if (!route?.address) throw new Error(`${key} has no leader`);
+    return Number(route.address.split(':')[1]) + route.shard;
+  }
+
+  /** Connects a stock client to a gate. It never sends a command again. */
+  client(port: number, commandTimeout = 60_000): Valkey {
+    const options = {
+      password: PASSWORD,
+      commandTimeout,
+      retryStrategy: () => null,
+      enableReadyCheck: false,
+    };
+    return new Valkey(port, '127.0.0.1', options).on('error', () => {});
+  }
+
+  /** Sends a command to the stream `kv`, over a connection of its own. Its second word is the key. */
+  async call([verb = '', ...values]: readonly string[]): Promise<unknown> {
+    const client = this.client(this.gateOf(values[0] ?? ''));
+    return client.call(verb, values).finally(() => client.disconnect());
   }
 
   async stop(): Promise<void> {
@@ -178,25 +189,28 @@ interface List {
   /** For each acknowledged value, the length of the list that its write returned. */
   readonly acknowledged: Map<string, number>;
   acknowledgedAtMs: number;
+  /** The greatest length that a write or a read has returned. */
+  length: number;
 }
 
-/** Appends unique values to one list in each shard, from two writers each, and records every acknowledgement. */
+/** Appends unique values to one list in each shard, from two writers each, which also read, and records every acknowledgement. */
 export class Traffic {
   readonly #hosts: ValkeyHosts;
-  readonly #resource: string;
+  readonly #stale: string[] = [];
+  readonly #unknown = new Map<string, string>();
   readonly #lists: List[];
   readonly #writers: Promise<void>[];
   #figures = { acknowledged: 0, failed: 0, pauseMs: 0 };
   #sent = 0;
   #isStopped = false;
 
-  constructor(hosts: ValkeyHosts, resource: string, shards: number) {
+  constructor(hosts: ValkeyHosts, shards: number) {
     this.#hosts = hosts;
-    this.#resource = resource;
     this.#lists = Array.from({ length: shards }, (_, shard) => ({
       key: keyOf(shard, shards),
       acknowledged: new Map(),
       acknowledgedAtMs: performance.now(),
+      length: 0,
     }));
     // One writer gives a frozen agent up, so that writes go on. The other gets that agent's answer when it thaws.
     this.#writers = this.#lists.flatMap((list) => [this.#write(list, 2_000), this.#write(list, 60_000)]);
@@ -210,12 +224,23 @@ export class Traffic {
     await until('writes to every shard', isReached, 120_000);
   }
 
-  /** Returns the values that are stored twice, and the acknowledged ones that are not where their write put them. */
+  /** Returns the values that are stored although their write has failed, since the last call. */
+  async takeUnanswered(): Promise<string[]> {
+    const failed = [...this.#unknown];
+    this.#unknown.clear();
+    const found: string[] = [];
+    for (const [value, key] of failed)
+      if ((await until('a read', async () => [await this.#hosts.call(['LPOS', key, value])]))[0] !== null)
+        found.push(value);
+    return found;
+  }
+
+  /** Returns the stale reads, the values that are stored twice, and the acknowledged ones that are not where their write put them. */
   async faults(): Promise<string[]> {
-    const faults: string[] = [];
+    const faults = [...this.#stale];
     for (const { key, acknowledged } of this.#lists) {
       const expected = [...acknowledged];
-      const read = () => this.#hosts.call(this.#resource, ['LRANGE', key, '0', '-1']) as Promise<string[]>;
+      const read = () => this.#hosts.call(['LRANGE', key, '0', '-1']) as Promise<string[]>;
       const stored = await until(`a read of ${key}`, read);
       const seen = new Set<string>();
       for (const value of stored) {
@@ -245,22 +270,32 @@ export class Traffic {
     await Promise.all(this.#writers);
   }
 
+  /** A writer stays with its gate until the connection fails, as a stock client does. */
   async #write(list: List, patienceMs: number): Promise<void> {
+    let client: Valkey | undefined;
     while (!this.#isStopped) {
       const value = `value-${this.#sent++}`;
       try {
-        list.acknowledged.set(
-          value,
-          Number(await this.#hosts.call(this.#resource, ['RPUSH', list.key, value], patienceMs)),
-        );
+        client ??= this.#hosts.client(this.#hosts.gateOf(list.key), patienceMs);
+        const known = list.length;
+        const read = await client.llen(list.key);
+        if (read < known) this.#stale.push(`a read of ${list.key} has shown ${read} values after ${known}`);
+        list.length = Math.max(list.length, read);
+        const length = await client.rpush(list.key, value);
+        list.acknowledged.set(value, length);
+        list.length = Math.max(list.length, length);
         this.#figures.acknowledged++;
         this.#figures.pauseMs = Math.max(this.#figures.pauseMs, performance.now() - list.acknowledgedAtMs);
         list.acknowledgedAtMs = performance.now();
       } catch {
         // The outcome is unknown, so the value may be stored once or not at all.
         this.#figures.failed++;
+        this.#unknown.set(value, list.key);
+        client?.disconnect();
+        client = undefined;
       }
       await sleep(10);
     }
+    client?.disconnect();
   }
 }
