@@ -11,7 +11,7 @@ const SOURCES = join(import.meta.dirname, '..', 'src');
 const BUILT = join(import.meta.dirname, '..', 'dist', 'src');
 const BUNDLE = join(BUILT, 'bundle');
 /** Files that Node loads by their paths. They import no package. */
-const ALONE = ['main', 'control/planner/worker', 'cli/dev/exit-with-parent'];
+const ALONE = ['main', 'control/planner/worker', 'cli/dev/exit-with-parent', 'sidecar/end-family'];
 /** Optional native code, which its package tries to load. */
 const NATIVE = ['msgpackr-extract', 'bufferutil', 'utf-8-validate'];
 

@@ -36,6 +36,12 @@ export const NOUNS: readonly Noun[] = [
     load: async () => (await import('./dev/command.ts')).defineDev,
   },
   {
+    name: 'sidecar',
+    group: 'run',
+    summary: 'make an HTTP server in any language a sharded service',
+    load: async () => (await import('./commands/sidecar.ts')).defineSidecar,
+  },
+  {
     name: 'cluster',
     group: 'observe',
     summary: 'show the state of the whole cluster',

@@ -69,6 +69,7 @@ export type {
   ServeOptions,
   UpgradeOptions,
 } from './http/options.ts';
+export { proxyRequest, proxyUpgrade, type ProxyOptions } from './http/proxy.ts';
 export { connectRouter, type Router, type RouterOptions } from './router/router.ts';
 export type { Follower, Target } from './router/routes.ts';
 export type { Attempt, SendOptions } from './router/send.ts';
@@ -92,5 +93,6 @@ export type {
 } from './kit/storage/storage.ts';
 export { storageChecks, type StorageCheck, type StorageCheckOptions } from './kit/storage/checks.ts';
 export { manageCopies, type ManagedCopies } from './copies/manage-copies.ts';
+export type { GateOptions } from './copies/gate.ts';
 export type { CopiesOptions } from './copies/options.ts';
 export type { Copy, Following, NewCopy, Peer, Position, Progress } from './copies/copy.ts';

@@ -1,6 +1,6 @@
 /**
- * What a request costs that a worker passes on, beside one that reaches the owner and one through a plain proxy.
- * Each server is a process of this file.
+ * What a request costs that a worker passes on, beside one that reaches the owner, one through a plain proxy, and one that a
+ * sidecar passes to its program. Each server but the sidecar is a process of this file.
  */
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -55,7 +55,27 @@ async function worker(id: string, endpoints: string, server: HttpServer): Promis
   };
 }
 
+/** The program behind a sidecar. It echoes as the owner does. */
+function serveAsProgram(): void {
+  const health = JSON.stringify({ pid: process.pid, started: Date.now() });
+  createServer((request, response) => {
+    if (request.url === '/evenkeel-hooks/health') return void response.end(health);
+    text(request).then(
+      (body) => response.end(body),
+      () => response.destroy(),
+    );
+  }).listen(Number(process.env['PORT']), '127.0.0.1');
+}
+
+async function startSidecar(cluster: Cluster): Promise<Server> {
+  const flags = ['--id=s1', '--listen=127.0.0.1:0', '--resource=other', '--shards=1', '--key-pattern=(/)'];
+  const program = [process.execPath, ...process.execArgv, import.meta.filename, 'program'];
+  const sidecar = cluster.run(['sidecar', ...flags, '--', ...program]);
+  return { child: sidecar.child, port: Number((await sidecar.line(/^ready/)).split(':')[1]) };
+}
+
 async function serve([role = '', target = '']: string[]): Promise<void> {
+  if (role === 'program') return serveAsProgram();
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;
@@ -101,6 +121,7 @@ export async function measureForwarding(): Promise<string[]> {
     'to the owner': owner,
     'through another worker': await start('other', cluster.endpoints),
     'through a plain proxy': await start('proxy', owner.port),
+    'to the sidecar of the owner': await startSidecar(cluster),
   });
   const lines = [
     '| request | in flight | a second | CPU of the first server, µs |',

@@ -24,7 +24,8 @@ import {
 } from './headers.ts';
 import { prove } from './hop-proof.ts';
 import type { Origin } from './worker-address.ts';
-import { closeForRestart, FrameEnds, isWebSocket } from './web-socket.ts';
+import { tunnel, type Upgraded } from './tunnel.ts';
+import { closeForRestart, isWebSocket } from './web-socket.ts';
 
 const CONNECT_MS = 3_000;
 /**
@@ -118,7 +119,7 @@ export class Hop {
       this.#isAnswered = true;
       this.#hasReachedOwner = (answer.headers[REFUSED_BY_HEADER] ?? hopKey) === hopKey;
       if (answer.headers[REFUSED_HEADER] === this.#mark) throw refusalIn(answer.resume());
-      if (upgraded !== null) this.#tunnel(answer, upgraded.socket, upgraded.head);
+      if (upgraded !== null) this.#tunnel({ answer, ...upgraded });
       else this.#relay(answer);
       await ended;
     } finally {
@@ -214,33 +215,11 @@ export class Hop {
     if (!this.#mayLast) this.#endStream();
   }
 
-  #tunnel(answer: IncomingMessage, owner: Duplex, ownersHead: Buffer): void {
-    const { request, upgrade } = this.#caller;
-    if (upgrade === null || upgrade.socket.destroyed) {
-      owner.destroy();
-      return;
-    }
-    const { socket, head } = upgrade;
-    const frames = new FrameEnds();
-    const headers = { ...endToEnd(answer.headers), connection: 'upgrade', upgrade: answer.headers.upgrade };
-    this.#caller.writeHead(101, headers, answer.statusMessage);
-    if (ownersHead.length > 0) owner.unshift(ownersHead);
-    if (head.length > 0) socket.unshift(head);
-    let isClosing = false;
-    const close = (mayTakeFrame: boolean): void => {
-      if (isClosing) return;
-      isClosing = true;
-      owner.unpipe().destroy();
-      closeForRestart(socket, mayTakeFrame, this.#options.clock);
-    };
-    this.#endStream = () => close(isWebSocket(request) && frames.isBetweenFrames);
-    owner.on('error', () => close(false));
-    // The tunnel closes only after `finish`, since the owner's last bytes may still be waiting for a slow
-    // caller.
-    socket.once('finish', () => close(false));
-    socket.once('close', () => owner.destroy());
-    owner.pipe(socket).pipe(owner);
-    if (isWebSocket(request)) owner.on('data', (chunk: Buffer) => frames.read(chunk));
+  #tunnel(upgraded: Upgraded): void {
+    const { stream, request } = this.#caller;
+    const { clock } = this.#options;
+    tunnel(this.#caller, upgraded, clock);
+    this.#endStream = () => closeForRestart(stream as Duplex, isWebSocket(request), clock);
     if (!this.#mayLast) this.#endStream();
   }
 }

@@ -11,18 +11,29 @@ export function isWebSocket({ headers }: IncomingMessage): boolean {
   return headers.upgrade?.toLowerCase() === 'websocket';
 }
 
+/** For each caller's end of a tunnel, the function that `beforeRestart` was given. */
+const tunnels = new WeakMap<Duplex, () => boolean>();
+const closing = new WeakSet<Duplex>();
+
+/** @param detach - stops what writes to the socket, and returns whether that has ended with a whole frame */
+export function beforeRestart(socket: Duplex, detach: () => boolean): void {
+  tunnels.set(socket, detach);
+}
+
 /**
  * Ends an upgraded connection. Nothing that the caller sends from now on reaches the service.
  *
- * @param mayTakeFrame Whether the connection is a WebSocket between two frames. The caller then gets the
- * close code 1012.
+ * @param mayTakeFrame Whether the connection is a WebSocket. The caller then gets the close code 1012, unless a tunnel
+ * is in the middle of a frame.
  */
 export function closeForRestart(socket: Duplex, mayTakeFrame: boolean, clock: Clock): void {
-  if (socket.destroyed) return;
+  if (socket.destroyed || closing.has(socket)) return;
+  closing.add(socket);
+  const isBetweenFrames = tunnels.get(socket)?.() ?? true;
   // Incoming bytes are read and dropped. Unread bytes would make the kernel reset the connection, and lose
   // the close frame.
   socket.unpipe().removeAllListeners('data').resume();
-  if (!socket.writableEnded) socket.end(mayTakeFrame ? RESTART_FRAME : undefined);
+  if (!socket.writableEnded) socket.end(mayTakeFrame && isBetweenFrames ? RESTART_FRAME : undefined);
   const timer = clock.setTimeout(() => socket.destroy(), LINGER_MS);
   socket.once('close', () => clock.clearTimeout(timer));
 }

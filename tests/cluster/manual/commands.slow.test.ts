@@ -21,9 +21,12 @@ const TOOLS = /\b(?:curl|jq|openssl|promtool|python3)(?= )/g;
 const runnable = (block: Block): Command[] =>
   block.mayRun ? commandsOf(block).filter((command) => !isProjectTask(command)) : [];
 
-/** The tutorial comes last, because it kills a broker. The first service needs a cluster without credentials. */
+/** These need a cluster without credentials. */
+const FIRST_SERVICES = ['docs/tutorial-service.md', 'docs/tutorial-sidecar.md'];
+
+/** The tutorial comes last, because it kills a broker. */
 const WITH_COMMANDS = PAGES.filter(
-  (page) => page !== 'docs/tutorial-service.md' && blocksOf(readPage(page)).flatMap(runnable).length > 0,
+  (page) => !FIRST_SERVICES.includes(page) && blocksOf(readPage(page)).flatMap(runnable).length > 0,
 ).sort((a, b) => Number(a === 'docs/tutorial.md') - Number(b === 'docs/tutorial.md'));
 
 let cluster: DevCluster;
@@ -53,14 +56,12 @@ it.for(WITH_COMMANDS)('the commands of %s work, and print what it shows', async 
   await follow(cluster.localize(readPage(page)), cluster.env, context);
 });
 
-it('the first service runs as pasted', async (context) => {
+it.for(FIRST_SERVICES)('the service of %s runs as pasted', async (page, context) => {
   const plain = await Cluster.start({ nodes: 1 });
   context.onTestFinished(() => plain.stop());
   const ports = await freePorts(2);
-  const text = readPage('docs/tutorial-service.md').replaceAll(/\b870([12])\b/g, (_, n) =>
-    String(ports[n - 1]),
-  );
-  expect(text).toContain('$ node counter.mjs');
+  const text = readPage(page).replaceAll(/\b870([12])\b/g, (_, n) => String(ports[n - 1]));
+  expect(text).toContain('# runs until Ctrl-C');
   await follow(text, { EVENKEEL_ENDPOINTS: plain.endpoints }, context);
 });
 

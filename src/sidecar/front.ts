@@ -1,0 +1,157 @@
+// The server for callers and other sidecars. The worker routes its requests, and those that stay here go to the program.
+import {
+  createServer,
+  type Agent,
+  type IncomingMessage,
+  type OutgoingHttpHeaders,
+  type Server,
+  type ServerResponse,
+} from 'node:http';
+import { createServer as createTlsServer } from 'node:https';
+import type { Duplex } from 'node:stream';
+import {
+  proxyRequest,
+  proxyUpgrade,
+  type ProxyOptions,
+  type RequestKey,
+  type ServedShard,
+  type Worker,
+} from '../client/index.ts';
+import { unawaited } from '../platform/unawaited.ts';
+import { HEADERS, mayNameHook, PATH_HEADERS, PROGRAM_HOST } from './contract.ts';
+import type { SidecarOptions } from './options.ts';
+import type { Program } from './program.ts';
+import type { Opening } from './shard-hooks.ts';
+import type { Certificates } from './certificates.ts';
+
+/** Node's default would close a connection that a load balancer keeps for a minute, and race with its next request. */
+const KEEP_ALIVE_MS = 75_000;
+
+const REFUSALS = {
+  hook: [403, 'refused', 'the hooks of the program are not for callers'],
+  badKey: [400, 'invalid_argument', 'the key of the request is not valid percent-encoding'],
+  notBegun: [503, 'unavailable', 'the request has not been processed; send it again'],
+} as const;
+
+type Refusal = keyof typeof REFUSALS;
+type Shard = Pick<ServedShard, 'shard' | 'epoch' | 'signal'> & { readonly key: string };
+
+export class Front {
+  readonly server: Server;
+  readonly #worker: Worker<string, Opening>;
+  readonly #program: Program;
+  readonly #options: SidecarOptions;
+  readonly #routing: { readonly timeoutMs: number | undefined; readonly agent: Agent | undefined };
+
+  constructor(
+    worker: Worker<string, Opening>,
+    program: Program,
+    certificates: Certificates | null,
+    options: SidecarOptions,
+  ) {
+    const { resource, ordered, waitMs } = options;
+    this.#worker = worker;
+    this.#program = program;
+    this.#options = options;
+    this.#routing = { timeoutMs: waitMs, agent: certificates?.agent };
+    // Any other upgrade, such as one to HTTP/2, would let a caller send requests that the sidecar does not see.
+    const settings = { keepAliveTimeout: KEEP_ALIVE_MS, shouldUpgradeCallback: isWebSocket };
+    this.server = certificates?.keep(createTlsServer(settings)) ?? createServer(settings);
+    this.server.on('request', (request, response) => this.#passRequest(request, response));
+    this.server.on('upgrade', (request, socket, head) =>
+      unawaited(this.#routeUpgrade(request, socket, head)),
+    );
+    // Upgrades are routed by `handleUpgrade`, whose hand-over waits for the program's handshake.
+    const key = (request: IncomingMessage): RequestKey => (isUpgrade(request) ? null : this.#keyOf(request));
+    worker.serve(this.server, { resource, key, ordered, ...this.#routing });
+  }
+
+  /** Returns `null` if the request has no key, and `undefined` if its key is not valid percent-encoding. */
+  #keyOf(request: IncomingMessage): string | null | undefined {
+    const { key } = this.#options;
+    if (typeof key === 'string')
+      return Buffer.from(String(request.headers[key] ?? ''), 'latin1').toString() || null;
+    try {
+      return decodeURIComponent(key.exec(request.url!)?.[1] ?? '') || null;
+    } catch {
+      return undefined;
+    }
+  }
+
+  #passRequest(request: IncomingMessage, response: ServerResponse): void {
+    const refuse = (kind: Refusal): void => {
+      const [status, code, message] = REFUSALS[kind];
+      if (response.headersSent) return;
+      const headers = { 'content-type': 'application/json', ...(status === 503 && { 'retry-after': '1' }) };
+      response.writeHead(status, headers).end(`${JSON.stringify({ code, message })}\n`);
+    };
+    if (namesHook(request)) return refuse('hook');
+    const key = this.#keyOf(request);
+    if (key === undefined) return refuse('badKey');
+    const shard = key === null ? null : this.#worker.shardFor(request);
+    const { 'content-length': length = '0', 'transfer-encoding': coding } = request.headers;
+    const mustClose = this.#program.leavesBodies && (length !== '0' || coding !== undefined);
+    this.#program.pass({
+      refuse: () => refuse('notBegun'),
+      send: (agent) => {
+        if (response.destroyed || shard?.signal.aborted === true) return (refuse('notBegun'), null);
+        const passed = proxyRequest(request, response, this.#proxying(agent, shard, mustClose));
+        return shard === null ? passed : passed.on('response', (answer) => this.#addLoad(shard.key, answer));
+      },
+    });
+  }
+
+  async #routeUpgrade(request: IncomingMessage, socket: Duplex, head: Buffer): Promise<void> {
+    const refuse = (status: number): void =>
+      void socket.resume().end(`HTTP/1.1 ${status} \r\nconnection: close\r\ncontent-length: 0\r\n\r\n`);
+    const pass = (shard: Shard | null): Promise<void> =>
+      new Promise((resolve) =>
+        this.#program.pass({
+          refuse: () => resolve(refuse(503)),
+          send: (agent) => {
+            if (!socket.writable || shard?.signal.aborted === true) return (resolve(), null);
+            return proxyUpgrade(request, socket, head, this.#proxying(agent, shard)).on('close', resolve);
+          },
+        }),
+      );
+    if (namesHook(request)) return refuse(403);
+    const key = this.#keyOf(request);
+    if (key === undefined) return refuse(400);
+    if (key === null) return pass(null);
+    const work = (shard: ServedShard<string, Opening>): Promise<void> => pass({ ...shard, key });
+    await this.#worker
+      .handleUpgrade(this.#options.resource, key, request, socket, head, work, this.#routing)
+      .catch(() => socket.destroy());
+  }
+
+  #proxying(agent: Agent, shard: Shard | null, mustClose = false): ProxyOptions {
+    const headers: OutgoingHttpHeaders = mustClose ? { connection: 'close' } : {};
+    if (shard !== null) {
+      headers[HEADERS.key] = encodeURIComponent(shard.key);
+      headers[HEADERS.shard] = shard.shard;
+      headers[HEADERS.epoch] = shard.epoch;
+    }
+    const { port } = this.#program;
+    return { host: PROGRAM_HOST, port, agent, headers, abandonedMs: this.#options.limits.requestMs };
+  }
+
+  #addLoad(key: string, { headers }: IncomingMessage): void {
+    const stated = Number(headers[HEADERS.load] ?? 1);
+    this.#worker.addLoad(this.#options.resource, key, Number.isFinite(stated) && stated >= 0 ? stated : 1);
+  }
+}
+
+function isWebSocket({ headers }: IncomingMessage): boolean {
+  return headers.upgrade?.toLowerCase() === 'websocket';
+}
+
+/** Node sets this field on the requests of the event `upgrade`. */
+function isUpgrade(request: IncomingMessage): boolean {
+  return Reflect.get(request, 'upgrade') === true;
+}
+
+function namesHook({ url = '', headers }: IncomingMessage): boolean {
+  return (
+    mayNameHook(url) || PATH_HEADERS.some((name) => name in headers && mayNameHook(String(headers[name])))
+  );
+}

@@ -1,0 +1,2 @@
+export type { SidecarOptions } from './options.ts';
+export { startSidecar } from './sidecar.ts';

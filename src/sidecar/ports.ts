@@ -1,0 +1,48 @@
+import { once } from 'node:events';
+import { createServer, type AddressInfo, type Server } from 'node:net';
+import { EvenkeelError } from '../errors.ts';
+import { parseAddress } from '../platform/net/address.ts';
+import { describeThrown, fieldOf } from '../platform/thrown.ts';
+
+/**
+ * Lets a server listen on `host:port`, and returns the address with the port that it has got.
+ *
+ * @param option - the option that has named the address, for the message
+ * @throws {EvenkeelError} `invalid_argument`
+ */
+export async function listen(server: Server, address: string, option: string): Promise<string> {
+  try {
+    await once(server.listen(parseAddress(address)!), 'listening');
+  } catch (error) {
+    const why = fieldOf(error, 'code') === 'EADDRINUSE' ? 'the port is in use' : describeThrown(error);
+    throw new EvenkeelError('invalid_argument', `cannot listen on ${address} (${option}): ${why}`);
+  }
+  return address.replace(/\d+$/, `${(server.address() as AddressInfo).port}`);
+}
+
+/** Checks that the addresses, given by their options, are free and differ. Returns them with a free port in place of 0. */
+export async function findPorts(addresses: Readonly<Record<string, string>>): Promise<string[]> {
+  const servers: Server[] = [];
+  const found: string[] = [];
+  try {
+    for (const [option, address] of Object.entries(addresses)) {
+      servers.push(createServer((socket) => socket.destroy()));
+      found.push(await listen(servers.at(-1)!, address, option));
+    }
+    return found;
+  } finally {
+    for (const server of servers) server.close();
+  }
+}
+
+export async function isInUse(host: string, port: number): Promise<boolean> {
+  const server = createServer();
+  try {
+    await once(server.listen({ host, port }), 'listening');
+    return false;
+  } catch (error) {
+    return fieldOf(error, 'code') === 'EADDRINUSE';
+  } finally {
+    server.close();
+  }
+}

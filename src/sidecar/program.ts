@@ -1,0 +1,109 @@
+import type { Agent, ClientRequest, OutgoingHttpHeaders } from 'node:http';
+import { EvenkeelError } from '../errors.ts';
+import type { Clock } from '../platform/clock.ts';
+import { fieldOf } from '../platform/thrown.ts';
+import { unawaited } from '../platform/unawaited.ts';
+import { Connections, type Call } from './connections.ts';
+import { readHealth, type Answer, type Health } from './contract.ts';
+import { HangWatch } from './hang-watch.ts';
+import { answerOf, describeAnswer, hookRequest } from './hook-call.ts';
+import type { Limits } from './options.ts';
+import { ONE_PROCESS, type Greeting } from './start-check.ts';
+
+const TICK_MS = 250;
+const TICKS_PER_CHECK = 4;
+
+/** The process that has passed the check at the start. All calls go through here, and reach no other process. */
+export class Program {
+  readonly port: number;
+  /** Whether the server would take the unread body of a request for the next request. */
+  readonly leavesBodies: boolean;
+  /** Resolves with the cause once this process can serve no more: it has ended, was replaced, or hangs. */
+  readonly lost: Promise<Error>;
+  readonly lose: (cause: Error) => void;
+  readonly #clock: Clock;
+  readonly #limits: Limits;
+  readonly #connections: Connections;
+  readonly #watch: HangWatch;
+  readonly #first: Health;
+  #error: string | null;
+  #isChecking = false;
+  #isWatched = true;
+
+  constructor(port: number, { health, leavesBodies }: Greeting, clock: Clock, limits: Limits) {
+    this.port = port;
+    this.leavesBodies = leavesBodies;
+    ({ promise: this.lost, resolve: this.lose } = Promise.withResolvers<Error>());
+    this.#clock = clock;
+    this.#limits = limits;
+    this.#connections = new Connections(port, clock, (agent) => this.#verify(agent));
+    this.#watch = new HangWatch(limits.hangMs);
+    this.#first = health;
+    this.#error = health.error;
+    this.#tick(1);
+  }
+
+  /** Throws what the last answer of the hook `health` says is wrong. */
+  check(): void {
+    if (this.#error !== null) throw new EvenkeelError('unavailable', this.#error);
+  }
+
+  /** Passes a caller's request on once a connection is free. */
+  pass({ send, refuse }: Call): void {
+    const open = { limitMs: this.#limits.requestMs, mayBeCut: true };
+    const watched = (agent: Agent): ClientRequest | null => {
+      const request = send(agent);
+      return request && this.#watch.add(request, open);
+    };
+    this.#connections.add({ send: watched, refuse });
+  }
+
+  /** @param headers - called when the hook is sent, which may be later */
+  call(hook: 'open' | 'close', headers: () => OutgoingHttpHeaders): Promise<Answer> {
+    const limitMs = hook === 'open' ? this.#limits.openMs : this.#limits.closeMs;
+    return new Promise((resolve, refuse) => {
+      const send = (agent: Agent): ClientRequest => {
+        const request = hookRequest(hook, { port: this.port, agent }, headers()).end();
+        resolve(answerOf(request));
+        return this.#watch.add(request, { limitMs, mayBeCut: false });
+      };
+      this.#connections.add({ send, refuse });
+    });
+  }
+
+  stopWatching(): void {
+    this.#isWatched = false;
+  }
+
+  #tick(count: number): void {
+    if (!this.#isWatched) return;
+    this.#clock.setTimeout(() => this.#tick(count + 1), TICK_MS);
+    if (this.#watch.advance(TICK_MS))
+      this.lose(
+        new Error(`the program has answered nothing for ${Math.round(this.#watch.silentMs / 1_000)} s`),
+      );
+    if (count % TICKS_PER_CHECK !== 0 || this.#isChecking) return;
+    this.#isChecking = true;
+    unawaited(this.#connections.verify().finally(() => (this.#isChecking = false)));
+  }
+
+  async #verify(agent: Agent): Promise<void> {
+    const request = hookRequest('health', { port: this.port, agent }).end();
+    const answer = await answerOf(this.#watch.add(request, { limitMs: 0, mayBeCut: false })).catch(
+      (error) => {
+        if (fieldOf(error, 'code') === 'ECONNREFUSED')
+          this.lose(new Error('the program has stopped listening'));
+        throw error;
+      },
+    );
+    const health = readHealth(answer);
+    this.#error = health === null ? describeAnswer('health', answer) : health.error;
+    if (health === null) throw new Error(this.#error!);
+    if (health.process === this.#first.process) return;
+    const cause = new Error(
+      `another process answers on the program's port (pid ${health.pid} after ${this.#first.pid}), so the program has restarted or has several. ${ONE_PROCESS}`,
+    );
+    this.lose(cause);
+    throw cause;
+  }
+}

@@ -1,0 +1,38 @@
+// A program for the sidecar, which describes each request that it gets. `LACKS` names a hook to leave out.
+import { spawn } from 'node:child_process';
+import { createServer } from 'node:http';
+import { WebSocketServer } from 'ws';
+
+const { PORT, LISTEN = '127.0.0.1', LACKS, HAS_DESCENDANTS } = process.env;
+const started = Date.now();
+const open = new Map();
+const hooks = [];
+const descendants = HAS_DESCENDANTS
+  ? [{}, { detached: true }, { env: {} }].map(
+      (how) => spawn('/bin/sleep', ['600'], { stdio: 'ignore', ...how }).pid,
+    )
+  : [];
+
+const server = createServer((request, response) => {
+  const { 'evenkeel-shard': shard, 'evenkeel-epoch': epoch, 'evenkeel-save': save } = request.headers;
+  const hook = /^\/evenkeel-hooks\/(\w+)/.exec(request.url)?.[1];
+  if (hook !== undefined && hook === LACKS) return void response.writeHead(404).end('no such route');
+  if (hook === 'health') return void response.end(JSON.stringify({ pid: process.pid, started }));
+  if (hook !== undefined) {
+    hooks.push([hook, shard, save].join(' ').trim());
+    if (hook === 'open') open.set(shard, epoch);
+    else open.delete(shard);
+    return void response.end();
+  }
+  if (request.url.endsWith('/echo')) return void request.pipe(response.setHeader('evenkeel-load', 5));
+  const facts = { pid: process.pid, descendants, umask: process.umask(0o022), hooks, open: [...open.keys()] };
+  process.umask(facts.umask);
+  const isOpen = open.has(shard) && open.get(shard) === epoch;
+  response.end(JSON.stringify({ ...facts, isOpen, headers: request.headers }));
+});
+new WebSocketServer({ server }).on('connection', (client, { headers }) => {
+  client
+    .on('error', () => {})
+    .on('message', (text) => client.send([headers['evenkeel-key'], text].join(' ')));
+});
+server.listen(Number(PORT), LISTEN);
