@@ -175,7 +175,7 @@ describe('a new Raft leader', () => {
 
   const clusters = scaled(40);
   it(
-    `after every pass writes the same steps as one that stays (${clusters} clusters, seed ${SEED})`,
+    `after every pass writes the same steps for each shard as one that stays (${clusters} clusters, seed ${SEED})`,
     { timeout: 120_000 * Math.max(1, SCALE) },
     async () => {
       const shape = {
@@ -188,9 +188,13 @@ describe('a new Raft leader', () => {
         fresh: true,
         skewed: true,
       };
+      // A new leader ends moves at once, but starts none before its first layout. So two shards may swap their turns.
       const story = ({ steps, h }: Live): unknown => [
         h.state.layout?.id,
-        steps.map(({ step, shard, next }) => [step, shard, next]),
+        Object.groupBy(
+          steps.map(({ step, shard, next }) => ({ step, shard, next })),
+          ({ shard }) => shard,
+        ),
       ];
       let steps = 0;
       const property = fc.property(randomCluster(shape), async (file) => {
