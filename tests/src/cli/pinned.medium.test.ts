@@ -25,6 +25,7 @@ const validate = new Ajv2020({ strict: false }).compile(JSON.parse(SCHEMA));
 const SUCCEED_ELSEWHERE = [
   'serve',
   'dev',
+  'sidecar',
   'console',
   'broker run',
   'broker check',
