@@ -24,7 +24,8 @@ export function joinLayouts(
   const { minimumLeaderMovesForCopies: _own, ...first } = made[0]!;
   const hasStreams = !parts[0]!.resources.every(isService);
   const conflicts = made.flatMap((each) => each.conflicts);
-  const skips = new Set(made.map((each) => each.skipBalancingCopies));
+  // An absent worker puts off no copy of a stream.
+  const skips = new Set((hasStreams ? [first] : made).map((each) => each.skipBalancingCopies));
   const expiresAtMs = Math.min(...made.map((each) => each.expiresAtMs ?? Infinity));
   const loads = made.flatMap(({ load }) => load ?? []);
   const sized = made.flatMap(({ bytes }) => bytes ?? []);

@@ -158,6 +158,8 @@ describe('a random cluster with constraints, leader zones, maintenance, cordons 
       });
       if (cluster.brokers.every(({ cordon }) => !cordon))
         expect(through(cluster, set('cordon', 60_000))[1]!.steps, `cordon ${broker}`).toEqual([]);
+      // A broker without a copy is not awaited, so that a spare one can be switched off. The others then take its share.
+      if (!cluster.assignments.some(({ replicas }) => replicas.includes(broker))) return;
       const phases = through(
         cluster,
         set('maintenance', 3_600_000),

@@ -80,7 +80,7 @@ export class Offers extends CostTable {
     return this.#knownCosts[i]!;
   }
 
-  /** Drops the costs of a shard. Call it whenever one of the shard's positions has moved. */
+  /** Drops the rows of a shard. Call it whenever one of its positions has moved, which changes no result of `at`. */
   forget(s: number): void {
     const { first, end } = this.#problem.positions;
     for (let position = first[s]!; position < end[s]!; position++) this.#rowOf[position] = 0;

@@ -33,7 +33,9 @@ export class RowTable {
     const row = this.#end;
     this.#end += this.draft.length;
     if (this.#end > this.values.length)
-      this.values = new Float64Array(this.values.buffer.transferToFixedLength(16 * this.#end));
+      this.values = new Float64Array(
+        this.values.buffer.transferToFixedLength(2 * this.#end * Float64Array.BYTES_PER_ELEMENT),
+      );
     this.values.set(this.draft, row);
     this.#rowOfHash.set(hash >> 2, row);
     return row;

@@ -43,8 +43,8 @@ export class Attempts {
   fewestCopies: Sets | undefined;
   /** A penalty for all attempts, which forbids the leaders that would leave some shard short of a copy. */
   bar = NO_PENALTY;
-  /** Whether no further attempt can improve on the first. */
-  isFinal = false;
+  /** Whether the copies fit their caps under no choice of leaders, so that further attempts are left out. */
+  isBeyondCaps = false;
   readonly #fitted = new Set<Places>();
   readonly #ranks = new WeakMap<Places, number[]>();
 

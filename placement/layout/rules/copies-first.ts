@@ -16,6 +16,7 @@ import type { Attempts, Beginning } from './attempts.ts';
 import { chooseBeyondCaps } from './beyond-caps.ts';
 import { fitsInTheEnd } from './caps.ts';
 import type { CopyTerms } from './copies.ts';
+import { leadersAmong } from './hand-overs.ts';
 import { chooseLeaders } from './leaders.ts';
 import { copiesMade, copyParts, leadersHaveCopies, measureObjective } from './objective.ts';
 import { defersBalance } from './whole-sets.ts';
@@ -47,17 +48,24 @@ export const beginWithCopies: Beginning = (attempts) => {
   const nearest = { leader, copies: fewestCopies(attempts, leader, { isLoose: (s) => !cluster.isNew(s) }) };
   if (!targets.classless.some((s) => cluster.isNew(s))) attempts.fewestCopies = nearest.copies;
   if (attempts.fewestCopies !== undefined && !fitsInTheEnd(cluster, targets, nearest)) {
-    attempts.isFinal = true;
+    attempts.isBeyondCaps = true;
     const without = (closed: ReadonlySet<number>): Sets => fewestCopies(attempts, leader, { closed });
     return { places: chooseBeyondCaps(attempts, nearest.copies, without), nearest };
   }
-  const places = leadersHaveCopies(cluster, nearest) ? nearest : attempts.choose({ planned: nearest.copies });
-  return { places, nearest };
+  if (leadersHaveCopies(cluster, nearest)) return { places: nearest, nearest };
+  const places = attempts.choose({ planned: nearest.copies });
+  if (fitsInTheEnd(cluster, targets, places) || !fitsInTheEnd(cluster, targets, nearest))
+    return { places, nearest };
+  // Copies for the best leaders do not fit the caps, and a missing copy is worse than uneven leaders.
+  return {
+    places: { leader: leadersAmong(cluster, targets, nearest.copies), copies: nearest.copies },
+    nearest,
+  };
 };
 
 export function replaceCopiesByHandOvers(attempts: Attempts): void {
   const { cluster, targets, best } = attempts;
-  if (attempts.isFinal || best.copies === attempts.fewestCopies) return;
+  if (attempts.isBeyondCaps || best.copies === attempts.fewestCopies) return;
   const today = cluster.copies;
   if (defersBalance(cluster)) {
     if (!leadersHaveCopies(cluster, { ...best, copies: today })) attempts.attempt({ planned: today });

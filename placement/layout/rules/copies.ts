@@ -210,6 +210,8 @@ const PREFER = { inSync: 4, neverFailed: 4, arriving: 8, leader: 8, ownZone: 1, 
  * copy.
  */
 const INSISTED_COPIES = 8;
+/** The vacancy of a shard's last copy costs as if the shard lacked this many more. */
+const LAST_COPY = 8;
 
 interface CostTerms extends Pick<FlowStart, 'positions' | 'preferred'> {
   readonly minor: Minor;
@@ -397,6 +399,8 @@ class CopyCosts implements ShardCosts {
   /** The cost of one more position in a group. */
   #groupStep(group: number, count: number): number {
     if (group !== VACANT) return count >= this.#rule.limit[group]! ? MAJOR.zoneViolation : 0;
-    return count >= this.#mostVacant[this.#s]! ? Infinity : MAJOR.vacant + count * MAJOR.moreVacant;
+    if (count >= this.#mostVacant[this.#s]!) return Infinity;
+    // A shard's last copy comes before any other, also if the shard has only one.
+    return MAJOR.vacant + (count + (count === this.#rule.factor - 1 ? LAST_COPY : 0)) * MAJOR.moreVacant;
   }
 }

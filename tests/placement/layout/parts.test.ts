@@ -56,6 +56,13 @@ describe('the layout of several parts', () => {
     expect(resources).toEqual(['a', 'a', 'b', 'b', 'c', 'c', 'log', 'log']);
   });
 
+  it('puts off no copy of a stream while a worker is in maintenance', () => {
+    const brokers = FILE.brokers.map((row) =>
+      row.id === 'w1' ? { ...row, maintenance: { untilMs: 60_000 } } : row,
+    );
+    expect(layout(snapshotOf({ brokers }))).toMatchObject({ skipBalancingCopies: undefined, copies: 2 });
+  });
+
   it('adds up the figures of the parts', () => {
     expect(made).toMatchObject({ leaderMoves: 8, minimumLeaderMoves: 8, copies: 2, minimumCopies: 2 });
     expect(made.objective.before.leadersPerResource).toBe(16);
