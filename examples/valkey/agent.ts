@@ -1,7 +1,7 @@
 // Runs a Valkey or Redis server for each copy that the cluster gives this host. Stock clients reach them through the gate.
 // docs/guides/engines.md explains each part.
 import { spawn } from 'node:child_process';
-import { createHash, createHmac } from 'node:crypto';
+import { createHmac } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { createInterface } from 'node:readline';
@@ -19,7 +19,7 @@ const POSITION = 'evenkeel:position';
 const OTHER_KEYS = Array.from(POSITION, (_, at) => POSITION.slice(0, at))
   .flatMap((start, at) => [`~${start}`, `~${start}[^${POSITION[at]}]*`])
   .concat(`~${POSITION}?*`);
-const CLIENT = `#${createHash('sha256').update(VALKEY_PASSWORD).digest('hex')} ${OTHER_KEYS.join(' ')} &*`;
+const CLIENT = [`>${VALKEY_PASSWORD}`, ...OTHER_KEYS, '&*', '+@all', '-@admin', '-@dangerous', '+info'];
 /** After a snapshot, a server may have its data only in memory until it has rewritten its append-only file. */
 const ON_DISK = /aof_enabled:1\s+aof_rewrite_in_progress:0\s+aof_rewrite_scheduled:0.*bgrewrite_status:ok/s;
 const FOLLOWER = /ip=(\w{32})\.([^,]+),port=(\d+),state=online,offset=(\d+)/g;
@@ -61,7 +61,7 @@ async function open({ shard, directory, slot, name, signal, onProgress }: NewCop
   // Nobody can listen on port 0. A replica of it takes no writes and feeds no followers.
   server.stdin?.on('error', () => {}).end(`replicaof 127.0.0.1 0
     bind ${VALKEY_HOST}\n port ${port}\n masteruser agent\n masterauth ${password}
-    user agent on >${password} ~* &* +@all\n user default on ${CLIENT} +@all -@admin -@dangerous +info
+    user agent on >${password} ~* &* +@all\n user default off ~* &* +@all
     appendonly yes\n appendfsync always\n save ""\n logfile server.log\n loglevel warning
     replica-announce-ip ${name}.${VALKEY_HOST}\n repl-diskless-sync no`);
   for (let info = ''; field(info, 'process_id') !== `${server.pid}` || field(info, 'loading') !== '0';) {
@@ -72,6 +72,8 @@ async function open({ shard, directory, slot, name, signal, onProgress }: NewCop
     onProgress(Number(field(info, 'loading_loaded_bytes') ?? 0));
   }
   const db = connect(address);
+  // The server replays its file with the rights of this user, so they are cut only now.
+  await db.call('ACL', 'SETUSER', 'default', 'reset', 'on', ...CLIENT);
 
   /** What `writesIn` said when the position last changed, and an offset that covers that change. */
   let [writes, end] = ['' as string | undefined, 0];
@@ -131,9 +133,9 @@ async function open({ shard, directory, slot, name, signal, onProgress }: NewCop
   };
 }
 
-// Shard n of the stream `kv` has the port GATE_PORT + n. Clients get the first port from `resolve`.
+// Shard n of `kv` has the port GATE_PORT + n. The address has the stream's name, so that no client of another stream uses it.
 const gate = { host: GATE_HOST, firstPorts: { kv: Number(GATE_PORT) } };
-const addresses = { data: `${GATE_HOST}:${GATE_PORT}` };
+const addresses = { kv: `${GATE_HOST}:${GATE_PORT}` };
 const directory = EVENKEEL_DATA_DIR ?? id;
 const host = await manageCopies({ id, clusterId, directory, addresses, gate, open });
 

@@ -8,6 +8,7 @@ from redis.backoff import NoBackoff
 from redis.retry import Retry
 
 NODE = os.environ.get("EVENKEEL_ENDPOINTS", "127.0.0.1:7401").split(",")[0]
+STREAM = "kv"
 
 
 @functools.cache
@@ -20,9 +21,9 @@ def client_at(host, port):
 @functools.lru_cache(100_000)
 def leader_of(key):
     """Returns a client for the gate of the key's shard, on the host that leads it."""
-    with urlopen(f"http://{NODE}/v1/resources/stream/kv/resolve?{urlencode({'key': key})}", timeout=5) as answer:
+    with urlopen(f"http://{NODE}/v1/resources/stream/{STREAM}/resolve?{urlencode({'key': key})}", timeout=5) as answer:
         found = json.load(answer)
-    host, first_port = found["addresses"]["data"].rsplit(":", 1)
+    host, first_port = found["addresses"][STREAM].rsplit(":", 1)
     return client_at(host, int(first_port) + int(found["shardId"].rsplit("/", 1)[1]))
 
 

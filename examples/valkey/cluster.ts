@@ -69,6 +69,6 @@ while ((await admin.call('broker.list')).items.length < agents.length) await sle
 await evenkeel(`stream create kv --shards ${SHARDS} --wait-timeout 60s`);
 const { addresses, shardId } = await admin.call('resolve', { name: 'kv', key: 'visits' });
 admin.close();
-const port = Number(addresses['data']?.split(':')[1]) + Number(shardId.split('/')[1]);
+const port = Number(addresses['kv']?.split(':')[1]) + Number(shardId.split('/')[1]);
 console.log(`try: ${server.replace(/server$/, 'cli')} -p ${port} --pass ${VALKEY_PASSWORD} incr visits`);
 console.log(`ready: the stream kv runs on ${server}, with its data in ${directory}`);

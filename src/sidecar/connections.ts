@@ -107,9 +107,13 @@ export class Connections {
     for (const call of this.#waiting) {
       this.#waiting.delete(call);
       const request = call.send(connection);
+      if (request === null) continue;
+      let hasFailed = false;
+      request.on('response', ({ statusCode = 0 }) => (hasFailed = statusCode >= 500));
+      // After an error, a server such as uvicorn closes the connection without a word, and the next call would meet that close.
+      const afterwards = (): void => (hasFailed ? connection.destroy() : this.#release(connection));
       // The agent takes its socket back just after this event.
-      if (request !== null)
-        return void request.on('close', () => queueMicrotask(() => this.#release(connection)));
+      return void request.on('close', () => queueMicrotask(afterwards));
     }
     connection.freedAtMs = this.#clock.now();
     if (connection.isFree) this.#free.push(connection);

@@ -42,6 +42,8 @@ export interface Answer {
   readonly text: string;
 }
 
+const MOST_ERROR_CHARACTERS = 1_000;
+
 export interface Health {
   /** Tells the process from any other, also from an earlier one with the same process id. */
   readonly process: string;
@@ -50,18 +52,18 @@ export interface Health {
   readonly error: string | null;
 }
 
-/** Returns `null` unless the answer is that of the hook `health`. */
+/** Returns `null` unless the answer is that of the hook `health`. A status such as 503 counts as an error of the program. */
 export function readHealth({ status, text }: Answer): Health | null {
-  if (status !== 200) return null;
   try {
     const { pid, started, error } = JSON.parse(text) as Record<string, unknown>;
     const isNamed = [pid, started].every((value) => ['number', 'string'].includes(typeof value));
     if (!isNamed) return null;
     const problem = typeof error === 'string' ? error : JSON.stringify(error);
+    const unnamed = status < 300 ? null : `its health has the status ${status}`;
     return {
       process: JSON.stringify([pid, started]),
       pid: JSON.stringify(pid),
-      error: error ? problem : null,
+      error: error ? problem.slice(0, MOST_ERROR_CHARACTERS) : unnamed,
     };
   } catch {
     return null;

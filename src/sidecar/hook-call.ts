@@ -12,7 +12,7 @@ import { HOOK_PATHS, PROGRAM_HOST, type Answer } from './contract.ts';
 export type Hook = keyof typeof HOOK_PATHS;
 
 /** Only so much of an answer is kept. */
-const MOST_CHARACTERS = 4_096;
+const MOST_CHARACTERS = 1_000_000;
 
 /** Begins the call of a hook. The caller ends the request. */
 export function hookRequest(

@@ -35,6 +35,21 @@ export async function findPorts(addresses: Readonly<Record<string, string>>): Pr
   }
 }
 
+/**
+ * Claims the program's port for this process, since a second sidecar would close the shards of the first. The claim is a socket
+ * in Linux's abstract namespace, which belongs to the same network as the port and ends with the process.
+ *
+ * @throws {EvenkeelError} `conflict`
+ */
+export async function claimProgram(port: number): Promise<void> {
+  if (process.platform !== 'linux') return;
+  const claim = createServer((socket) => socket.destroy()).unref();
+  await once(claim.listen(`\0evenkeel-sidecar-${port}`), 'listening').catch((error: unknown) => {
+    if (fieldOf(error, 'code') !== 'EADDRINUSE') throw error;
+    throw new EvenkeelError('conflict', `another sidecar stands in front of the program on port ${port}`);
+  });
+}
+
 export async function isInUse(host: string, port: number): Promise<boolean> {
   const server = createServer();
   try {

@@ -8,7 +8,7 @@ import { readHealth, type Answer, type Health } from './contract.ts';
 import { HangWatch } from './hang-watch.ts';
 import { answerOf, describeAnswer, hookRequest } from './hook-call.ts';
 import type { Limits } from './options.ts';
-import { ONE_PROCESS, type Greeting } from './start-check.ts';
+import type { Greeting } from './start-check.ts';
 
 const TICK_MS = 250;
 const TICKS_PER_CHECK = 4;
@@ -27,6 +27,8 @@ export class Program {
   readonly #watch: HangWatch;
   readonly #first: Health;
   #error: string | null;
+  /** For how long `health` has not named its process, or `null` if it does. No new connection can be used meanwhile. */
+  #unnamedMs: number | null = null;
   #isChecking = false;
   #isWatched = true;
 
@@ -82,6 +84,8 @@ export class Program {
       this.lose(
         new Error(`the program has answered nothing for ${Math.round(this.#watch.silentMs / 1_000)} s`),
       );
+    if (this.#unnamedMs !== null && (this.#unnamedMs += TICK_MS) > this.#limits.hangMs)
+      this.lose(new Error(`the program no longer names its process: ${this.#error}`));
     if (count % TICKS_PER_CHECK !== 0 || this.#isChecking) return;
     this.#isChecking = true;
     unawaited(this.#connections.verify().finally(() => (this.#isChecking = false)));
@@ -98,10 +102,11 @@ export class Program {
     );
     const health = readHealth(answer);
     this.#error = health === null ? describeAnswer('health', answer) : health.error;
+    this.#unnamedMs = health === null ? (this.#unnamedMs ?? 0) : null;
     if (health === null) throw new Error(this.#error!);
     if (health.process === this.#first.process) return;
     const cause = new Error(
-      `another process answers on the program's port (pid ${health.pid} after ${this.#first.pid}), so the program has restarted or has several. ${ONE_PROCESS}`,
+      `another process answers on the program's port (pid ${health.pid} after ${this.#first.pid}), so the program has restarted, or has several processes`,
     );
     this.lose(cause);
     throw cause;

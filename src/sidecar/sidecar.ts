@@ -10,7 +10,7 @@ import { PROGRAM_HOST } from './contract.ts';
 import { startFamily, type Family } from './family.ts';
 import { Front } from './front.ts';
 import type { SidecarOptions } from './options.ts';
-import { findPorts, listen } from './ports.ts';
+import { claimProgram, findPorts, listen } from './ports.ts';
 import { createProbeServer } from './probes.ts';
 import { Program } from './program.ts';
 import { ShardHooks, type Opening } from './shard-hooks.ts';
@@ -41,6 +41,7 @@ export async function startSidecar(options: SidecarOptions): Promise<string> {
     ...(command.length > 0 && { '--program-port': `${PROGRAM_HOST}:${options.programPort}` }),
   });
   const { port } = parseAddress(own)!;
+  await claimProgram(port);
   const variables = { HOST: PROGRAM_HOST, PORT: `${port}` };
   const family =
     command.length === 0 ? null : await startFamily(options.worker.id, command, variables, clock);

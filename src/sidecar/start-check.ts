@@ -8,7 +8,7 @@ import { HOOK_PATHS, PROGRAM_HOST, readHealth, type Answer, type Health } from '
 import { answerOf, describeAnswer, hookRequest } from './hook-call.ts';
 import { isInUse } from './ports.ts';
 
-export const ONE_PROCESS =
+const ONE_PROCESS =
   'One process must get all hooks and requests: use threads, as in gunicorn --workers 1 --threads 8, and run more sidecars';
 export const NEEDS_HOOKS =
   'Without its three hooks, a program would keep stale state (docs/guides/sidecar.md)';
@@ -37,7 +37,7 @@ export async function greet(port: number, clock: Clock, startMs: number): Promis
     const asked = askHealth(port, () => (problem = `GET ${HOOK_PATHS.health} gets no answer`));
     answer = await inTime(asked);
     // A server may listen before its application is ready. 501 is the answer to a method that it lacks.
-    if (answer !== null && (answer.status < 500 || answer.status === 501)) break;
+    if (answer !== null && (answer.status < 500 || answer.status === 501 || readHealth(answer))) break;
     if (answer !== null) problem = describeAnswer('health', answer);
   }
   const health = readHealth(answer);

@@ -257,6 +257,17 @@ it('raises the position with every acknowledged write, and with no read', async 
   expect(await positionAfter('GET', 'key')).toBe(second);
 });
 
+it('loads a file whose transactions change the position, which clients may not', async () => {
+  const ids = ['h1', 'h2'];
+  const hosts = await start(ids);
+  await hosts.create('kv', 1, '--replication-factor 2');
+  const server = hosts.connect('kv', hosts.router.route('kv', 'key')?.copyAddress ?? '');
+  await server.multi().set('key', 'kept').hincrby('evenkeel:position', 'end', 1).exec();
+  await Promise.all(ids.map((id) => hosts.agent(id).kill('SIGKILL')));
+  for (const id of ids) hosts.startAgent(id);
+  expect(await until('a read', async () => [await hosts.call(['GET', 'key'])])).toEqual(['kept']);
+});
+
 it('passes broker check', async () => {
   const agent = [process.execPath, '--import', 'tsx', join(EXAMPLE, 'agent.ts')];
   const env = { VALKEY_SERVER: SERVER ?? '', VALKEY_SECRET: 'for the check', VALKEY_PASSWORD: PASSWORD };

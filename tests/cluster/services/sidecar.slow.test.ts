@@ -161,6 +161,34 @@ it('takes the key from a header, and ends at the first shard if the program lack
   expect(lacking.stderr).toContain('error: POST /evenkeel-hooks/open has answered 404');
 });
 
+it('serves on after an error of a route or of a dependency, and ends if health names no process', async () => {
+  const sidecars = await Sidecars.start();
+  const w1 = await sidecars.join('w1', ['--hang-timeout=3s', ...STARTED]);
+  const statusOf = async (path: string, headers = {}) =>
+    (await fetch(`http://127.0.0.1:${w1.port}/visits/${path}`, { headers })).status;
+  expect([await statusOf('ann/fail'), await statusOf('ann')]).toEqual([500, 200]);
+  await statusOf('ann', { 'x-health': 'lacking' });
+  await until('the error in health', async () =>
+    (await sidecars.cluster.cli('cluster', 'health')).stdout.includes('no database'),
+  );
+  expect([await statusOf('ann/fail'), await statusOf('ann')]).toEqual([500, 200]);
+  await statusOf('ann', { 'x-health': 'broken' });
+  expect((await w1.process.exited).code).toBe(1);
+  expect(w1.process.stderr).toContain('no longer names its process');
+});
+
+it('refuses a second sidecar for one program', async ({ skip }) => {
+  if (process.platform !== 'linux') skip('only Linux has abstract sockets');
+  const sidecars = await Sidecars.start();
+  const [port] = await freePorts(1);
+  const w1 = await sidecars.join('w1', [`--program-port=${port}`, ...STARTED]);
+  await sidecars.balancedOver('w1');
+  const w2 = await sidecars.launch('w2', [`--program-port=${port}`]);
+  await w2.process.exited;
+  expect(w2.process.stderr).toContain('another sidecar stands in front of the program');
+  expect((await ask(w1.port, '/visits/ann')).isOpen).toBe(true);
+});
+
 it.for(['sidecar', 'program'])('no descendant outlives kill -9 of the %s', async (victim, { skip }) => {
   if (process.platform !== 'linux') skip('only Linux shows the sessions of processes');
   const sidecars = await Sidecars.start();

@@ -5,6 +5,7 @@ import { WebSocketServer } from 'ws';
 
 const { PORT, LISTEN = '127.0.0.1', LACKS, HAS_DESCENDANTS } = process.env;
 const started = Date.now();
+let health = 'sound';
 const open = new Map();
 const hooks = [];
 const descendants = HAS_DESCENDANTS
@@ -17,7 +18,17 @@ const server = createServer((request, response) => {
   const { 'evenkeel-shard': shard, 'evenkeel-epoch': epoch, 'evenkeel-save': save } = request.headers;
   const hook = /^\/evenkeel-hooks\/(\w+)/.exec(request.url)?.[1];
   if (hook !== undefined && hook === LACKS) return void response.writeHead(404).end('no such route');
-  if (hook === 'health') return void response.end(JSON.stringify({ pid: process.pid, started }));
+  if (hook === 'health') {
+    if (health === 'broken') return void response.writeHead(500).end('no JSON');
+    const error = health === 'lacking' ? 'no database '.repeat(1_000) : undefined;
+    response.writeHead(error ? 503 : 200);
+    return void response.end(JSON.stringify({ pid: process.pid, started, error }));
+  }
+  health = request.headers['x-health'] ?? health;
+  // Like uvicorn after an exception, this closes the connection without saying so.
+  if (request.socket.hasFailed) return void request.socket.destroy();
+  request.socket.hasFailed = request.url.endsWith('/fail');
+  if (request.socket.hasFailed) return void response.writeHead(500).end();
   if (hook !== undefined) {
     hooks.push([hook, shard, save].join(' ').trim());
     if (hook === 'open') open.set(shard, epoch);

@@ -150,8 +150,9 @@ export class ValkeyHosts {
   /** Returns the port of the gate of the key's shard, on its leader. */
   gateOf(key: string): number {
     const route = this.router.route('kv', key);
-    if (!route?.address) throw new Error(`${key} has no leader`);
-    return Number(route.address.split(':')[1]) + route.shard;
+    const first = route?.addresses['kv'];
+    if (!first) throw new Error(`${key} has no leader`);
+    return Number(first.split(':')[1]) + route.shard;
   }
 
   /** Connects a stock client to a gate. It never sends a command again. */
