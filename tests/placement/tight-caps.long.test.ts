@@ -54,7 +54,9 @@ it(
   () => {
     let severalLayouts = 0;
     for (let seed = SEED; seed < SEED + scaled(100); seed++) {
-      const file = tightCluster(seed);
+      const drawn = tightCluster(seed);
+      // The loss of a broker is an event of its own, so it comes at once.
+      const file = { ...drawn, policy: { ...drawn.policy, restoreAfterMs: 0 } };
       const joining = broker('j', { zone: `z${seed % 3}`, maxShards: seed % 2 === 0 ? 20 : null });
       const events = [join(joining), ...randomEvents(file, { seed, most: 2, caps: true })];
       const { settled, phases } = simulate(file, { events, maxPasses: MAX_PASSES });
