@@ -31,7 +31,13 @@ const SENDERS = 8;
 const MAX_GROWTH_BYTES = 200 * 1024 * 1024;
 
 const envelope = { from: 'b', to: 'a', term: 3 };
-const configuration = { ...NO_MEMBERS, voters: ['a', 'b'], learners: ['c'] };
+const members = Object.fromEntries(
+  ['a', 'b', 'c'].map((id) => [
+    id,
+    { address: '127.0.0.1:1', directory: `directory of ${id}`, promote: false },
+  ]),
+);
+const configuration = { ...NO_MEMBERS, members, voters: ['a', 'b'], learners: ['c'] };
 const roster = { group: 'g', index: 0, configuration };
 const entry = (index: number) =>
   ({ index, term: 3, kind: 'command', data: new Uint8Array(40).fill(index) }) as const;
@@ -106,6 +112,8 @@ test(`hazard 38: ${FRAMES} frames to live peer sockets, seed ${SEED}`, { timeout
   });
   transport.serve('echo', (params) => Promise.resolve(params));
   await transport.start();
+  // A member takes a newer roster from any peer, so a spoiled one could otherwise remove the well-behaved peer.
+  transport.configure(configuration, { index: Number.MAX_SAFE_INTEGER, isCommitted: true });
   const { address } = transport;
   const honest = await greetedLane(address, identityOf('c'), 'a', 'control');
   const before = process.memoryUsage();
