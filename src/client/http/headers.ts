@@ -94,7 +94,8 @@ export function forwardedHeaders(request: IncomingMessage): OutgoingHttpHeaders 
 /** Names the caller as a proxy does (RFC 7239), for an owner that cannot check a proof. */
 export function nameCaller({ socket, httpVersion }: IncomingMessage, headers: OutgoingHttpHeaders): void {
   const append = (name: string, value: string): void => {
-    headers[name] = [headers[name] ?? [], value].flat().join(', ');
+    const earlier = headers[name];
+    headers[name] = earlier === undefined ? value : [earlier, value].flat().join(', ');
   };
   const { remoteAddress: from = 'unknown' } = socket;
   const host = headers.host === undefined ? '' : `;host="${headers.host.replaceAll(/["\\]/g, '\\$&')}"`;
