@@ -44,6 +44,10 @@ const server = createServer((request, response) => {
 new WebSocketServer({ server }).on('connection', (client, { headers }) => {
   client
     .on('error', () => {})
-    .on('message', (text) => client.send([headers['evenkeel-key'], text].join(' ')));
+    .on('message', (text) =>
+      client.send(Buffer.concat([Buffer.from(`${String(headers['evenkeel-key'])} `), text]), {
+        binary: false,
+      }),
+    );
 });
 server.listen(Number(PORT), LISTEN);
