@@ -29,17 +29,18 @@ const EXPORTS = {
   './client': {
     values: `
       AdminClient BrokerClient ERRORS EvenkeelError appendRefusal connectRouter createSystemClock
-      createSystemRandom createWebSocketNet joinCluster manageCopies ownerHeaders shardOf startBroker stateByKey
-      storageChecks`,
+      createSystemRandom createWebSocketNet joinCluster manageCopies ownerHeaders proxyRequest proxyUpgrade
+      shardOf startBroker stateByKey storageChecks`,
     types: `
       ActiveShard AdminAnswer AdminArguments AdminClientOptions AdminMethod AdminParams AdminResult
       AppendOptions Appended Attempt Awaitable Broker BrokerAnswers BrokerClientHandlers BrokerClientOptions
       BrokerLog BrokerOptions BrokerStorage BrokerView CertificateMessage Clock CloseOptions Closed
       ConnectionOptions CopiesOptions Copy CopyAddress CopyAddressMessage CopyReportMessage CopyState
       CopyStatus DiscardMessage DiskHealth DiskSpace DroppedLog EpochStarts ErrorCode ExitOptions FailedCopy
-      Follower Following FoundLog HandleOptions HistoryPosition IncomingShard Inventory InventoryResource KeptMessage
+      Follower Following FoundLog GateOptions
+      HandleOptions HistoryPosition IncomingShard Inventory InventoryResource KeptMessage
       KeyCall KeyShard KeyedState Lifecycle LinksMessage LoadReportMessage LocalCopy LogId LogStorage
-      ManagedCopies Move Net NewCopy NewShard NoteName OwnedShard Owner Peer Position Progress Random
+      ManagedCopies Move Net NewCopy NewShard NoteName OwnedShard Owner Peer Position Progress ProxyOptions Random
       ReadResult Registration RequestCountsMessage RequestKey RequestRoute RequestShard ResourceOptions Router
       RouterOptions RunOptions RunningCheck SendOptions ServeOptions ServedShard ShardReportMessage
       ShardResult StateByKeyOptions StorageCheck StorageCheckOptions StoreCount StoredRecord Target Timer

@@ -13,6 +13,7 @@ const IDLE_MS = 1_500;
 /** An agent that has one connection in its life. */
 export class Connection extends Agent {
   freedAtMs = 0;
+  hasServedCaller = false;
   readonly #port: number;
   #socket: Socket | null = null;
 
@@ -43,6 +44,11 @@ export interface Call {
   readonly send: (agent: Agent) => ClientRequest | null;
   /** Called in place of `send` if there is no connection. */
   readonly refuse: (error: Error) => void;
+  /**
+   * A hook takes no connection that has served a caller. A server such as uvicorn closes that one whenever a background task of
+   * the caller's request fails, and the hook's save would be lost.
+   */
+  readonly isHook?: true;
 }
 
 export class Connections {
@@ -105,9 +111,15 @@ export class Connections {
 
   #use(connection: Connection): void {
     for (const call of this.#waiting) {
+      if (call.isHook && connection.hasServedCaller) {
+        // That also lets a server with one thread accept the new connection.
+        connection.destroy();
+        return unawaited(this.#grow());
+      }
       this.#waiting.delete(call);
       const request = call.send(connection);
       if (request === null) continue;
+      connection.hasServedCaller = !call.isHook;
       let hasFailed = false;
       request.on('response', ({ statusCode = 0 }) => (hasFailed = statusCode >= 500));
       // After an error, a server such as uvicorn closes the connection without a word, and the next call would meet that close.

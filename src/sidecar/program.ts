@@ -27,8 +27,6 @@ export class Program {
   readonly #watch: HangWatch;
   readonly #first: Health;
   #error: string | null;
-  /** For how long `health` has not named its process, or `null` if it does. No new connection can be used meanwhile. */
-  #unnamedMs: number | null = null;
   #isChecking = false;
   #isWatched = true;
 
@@ -69,7 +67,7 @@ export class Program {
         resolve(answerOf(request));
         return this.#watch.add(request, { limitMs, mayBeCut: false });
       };
-      this.#connections.add({ send, refuse });
+      this.#connections.add({ send, refuse, isHook: true });
     });
   }
 
@@ -84,8 +82,6 @@ export class Program {
       this.lose(
         new Error(`the program has answered nothing for ${Math.round(this.#watch.silentMs / 1_000)} s`),
       );
-    if (this.#unnamedMs !== null && (this.#unnamedMs += TICK_MS) > this.#limits.hangMs)
-      this.lose(new Error(`the program no longer names its process: ${this.#error}`));
     if (count % TICKS_PER_CHECK !== 0 || this.#isChecking) return;
     this.#isChecking = true;
     unawaited(this.#connections.verify().finally(() => (this.#isChecking = false)));
@@ -102,7 +98,6 @@ export class Program {
     );
     const health = readHealth(answer);
     this.#error = health === null ? describeAnswer('health', answer) : health.error;
-    this.#unnamedMs = health === null ? (this.#unnamedMs ?? 0) : null;
     if (health === null) throw new Error(this.#error!);
     if (health.process === this.#first.process) return;
     const cause = new Error(

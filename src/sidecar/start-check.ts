@@ -37,7 +37,7 @@ export async function greet(port: number, clock: Clock, startMs: number): Promis
     const asked = askHealth(port, () => (problem = `GET ${HOOK_PATHS.health} gets no answer`));
     answer = await inTime(asked);
     // A server may listen before its application is ready. 501 is the answer to a method that it lacks.
-    if (answer !== null && (answer.status < 500 || answer.status === 501 || readHealth(answer))) break;
+    if (answer !== null && (answer.status < 500 || answer.status === 501)) break;
     if (answer !== null) problem = describeAnswer('health', answer);
   }
   const health = readHealth(answer);

@@ -60,7 +60,8 @@ export function proxyRequest(
       ? length !== undefined && { 'content-length': length }
       : { 'transfer-encoding': coding };
   const passed = pass(callerOfRequest(request, response, NO_BODY), options, { ...framing });
-  if (hasBody(request)) request.pipe(passed);
+  // After an early answer, the rest of the body is dropped, or it would hold up the next request on the caller's connection.
+  if (hasBody(request)) request.pipe(passed).on('close', () => request.unpipe().resume());
   else passed.end();
   return passed;
 }

@@ -2,10 +2,11 @@ import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { request } from 'node:http';
 import { get } from 'node:https';
-import { createServer } from 'node:net';
+import { connect, createServer } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
-import { json } from 'node:stream/consumers';
+import { json, text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
 import { Cluster, freePorts, Process, until } from '../../support/processes/cluster.ts';
@@ -161,7 +162,7 @@ it('takes the key from a header, and ends at the first shard if the program lack
   expect(lacking.stderr).toContain('error: POST /evenkeel-hooks/open has answered 404');
 });
 
-it('serves on after an error of a route or of a dependency, and ends if health names no process', async () => {
+it('serves on after an error of a route or of a dependency, and outlasts a failing health', async () => {
   const sidecars = await Sidecars.start();
   const w1 = await sidecars.join('w1', ['--hang-timeout=3s', ...STARTED]);
   const statusOf = async (path: string, headers = {}) =>
@@ -173,8 +174,31 @@ it('serves on after an error of a route or of a dependency, and ends if health n
   );
   expect([await statusOf('ann/fail'), await statusOf('ann')]).toEqual([500, 200]);
   await statusOf('ann', { 'x-health': 'broken' });
-  expect((await w1.process.exited).code).toBe(1);
-  expect(w1.process.stderr).toContain('no longer names its process');
+  await until('the failure in health', async () =>
+    (await sidecars.cluster.cli('cluster', 'health')).stdout.includes('no JSON'),
+  );
+  await sleep(4_000);
+  expect(w1.process.running).toBe(true);
+});
+
+it('saves its shards although a failed background task closes the connection of a request', async () => {
+  const sidecars = await Sidecars.start();
+  const w1 = await sidecars.join('w1', STARTED);
+  await sidecars.balancedOver('w1');
+  await ask(w1.port, '/visits/ann/task');
+  expect(await w1.process.kill('SIGTERM')).toEqual({ code: 0, signal: null });
+});
+
+it('serves the next request of a connection after an early answer to an upload', async () => {
+  const sidecars = await Sidecars.start();
+  const w1 = await sidecars.join('w1', STARTED);
+  const upload = `POST /visits/ann/early HTTP/1.1\r\nhost: a\r\ncontent-length: 2000000\r\n\r\n`;
+  const socket = connect(w1.port, '127.0.0.1');
+  onTestFinished(() => void socket.destroy());
+  socket.write(`${upload}${'x'.repeat(1_000)}`);
+  expect(String(await once(socket, 'data'))).toContain('413');
+  socket.write(`${'x'.repeat(1_999_000)}GET /visits/ann HTTP/1.1\r\nhost: a\r\nconnection: close\r\n\r\n`);
+  expect(await text(socket)).toContain('"isOpen":true');
 });
 
 it('refuses a second sidecar for one program', async ({ skip }) => {

@@ -29,6 +29,10 @@ const server = createServer((request, response) => {
   if (request.socket.hasFailed) return void request.socket.destroy();
   request.socket.hasFailed = request.url.endsWith('/fail');
   if (request.socket.hasFailed) return void response.writeHead(500).end();
+  // A background task that fails during a later request closes the connection in the same way.
+  if (request.socket.hasTask) return void request.socket.destroy();
+  request.socket.hasTask ||= request.url.endsWith('/task');
+  if (request.url.endsWith('/early')) return void response.writeHead(413, { connection: 'close' }).end();
   if (hook !== undefined) {
     hooks.push([hook, shard, save].join(' ').trim());
     if (hook === 'open') open.set(shard, epoch);
