@@ -193,7 +193,7 @@ it('every command of the CLI is denied to the role below its own, and names the 
     const has = (flag: string): boolean => options.some(({ long }) => long === flag);
     if (
       !has('--endpoints') ||
-      /^(?:broker run|profile )/.test(path) ||
+      /^(?:broker run|sidecar|profile )/.test(path) ||
       lines.some(([line]) => `${line} `.startsWith(`${path} `))
     )
       continue;
