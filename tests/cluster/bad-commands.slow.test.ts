@@ -191,6 +191,7 @@ const CASES: readonly (readonly [line: string, code: number, says: RegExp])[] = 
   [`dev --brokers ${HUGE}`, 2, /whole number/],
   ['dev --port 99999 --cluster good.json', 3, /--port 99999.*\(invalid_argument\)/],
   ['dev --cluster missing.json', 3, /no such file: missing\.json/],
+  ['sidecar --id w1 --listen 127.0.0.1:0 --resource s --shards 1 --key-pattern ^/a', 2, /It needs a group/],
   ['broker check', 2, /missing required argument 'command'/],
   ['broker check -- no-such-program', 3, /cannot run "no-such-program": .*\(not_found\)/],
   ['broker run', 2, /required option '--id <id>' not specified/],
