@@ -181,6 +181,12 @@ it('serves on after an error of a route or of a dependency, and outlasts a faili
   expect(w1.process.running).toBe(true);
 });
 
+it('calls no other hook while the program warms up', async () => {
+  const sidecars = await Sidecars.start();
+  const w1 = await sidecars.join('w1', STARTED, { WARMS_UP: '40' });
+  expect((await ask(w1.port, '/visits/ann')).isOpen).toBe(true);
+});
+
 it('saves its shards although a failed background task closes the connection of a request', async () => {
   const sidecars = await Sidecars.start();
   const w1 = await sidecars.join('w1', STARTED);

@@ -6,6 +6,8 @@ import { WebSocketServer } from 'ws';
 const { PORT, LISTEN = '127.0.0.1', LACKS, HAS_DESCENDANTS } = process.env;
 const started = Date.now();
 let health = 'sound';
+/** How many more calls of `health` find the program warming up. */
+let warming = Number(process.env.WARMS_UP ?? 0);
 const open = new Map();
 const hooks = [];
 const descendants = HAS_DESCENDANTS
@@ -18,6 +20,10 @@ const server = createServer((request, response) => {
   const { 'evenkeel-shard': shard, 'evenkeel-epoch': epoch, 'evenkeel-save': save } = request.headers;
   const hook = /^\/evenkeel-hooks\/(\w+)/.exec(request.url)?.[1];
   if (hook !== undefined && hook === LACKS) return void response.writeHead(404).end('no such route');
+  if (warming > 0) {
+    if (hook === 'health') warming--;
+    return void response.writeHead(503).end(JSON.stringify({ pid: process.pid, started }));
+  }
   if (hook === 'health') {
     if (health === 'broken') return void response.writeHead(500).end('no JSON');
     const error = health === 'lacking' ? 'no database '.repeat(1_000) : undefined;
