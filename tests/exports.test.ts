@@ -33,6 +33,7 @@ const EXPORTS = {
       shardOf startBroker stateByKey storageChecks`,
     types: `
       ActiveShard AdminAnswer AdminArguments AdminClientOptions AdminMethod AdminParams AdminResult
+      AnswerOf CallHandlers CallOptions MessageOf
       AppendOptions Appended Attempt Awaitable Broker BrokerAnswers BrokerClientHandlers BrokerClientOptions
       BrokerLog BrokerOptions BrokerStorage BrokerView CertificateMessage Clock CloseOptions Closed
       ConnectionOptions CopiesOptions Copy CopyAddress CopyAddressMessage CopyReportMessage CopyState

@@ -49,15 +49,18 @@ export { joinCluster, type Worker } from './worker/worker.ts';
 export type { WorkerEvent, WorkerMetric, WorkerState } from './worker/monitor.ts';
 export type {
   ActiveShard,
+  CallHandlers,
   IncomingShard,
   NewShard,
   OwnedShard,
+  RequestShard,
   ResourceOptions,
   RunOptions,
   ServedShard,
   Work,
   WorkerOptions,
 } from './worker/options.ts';
+export type { AnswerOf, CallOptions, MessageOf } from './calls/options.ts';
 export type { ExitOptions } from './worker/exit.ts';
 export type { KeyCall, KeyedState, KeyShard, StateByKeyOptions } from './worker/keys/options.ts';
 export { stateByKey } from './worker/keys/state-by-key.ts';
@@ -65,7 +68,6 @@ export type {
   HandleOptions,
   RequestKey,
   RequestRoute,
-  RequestShard,
   ServeOptions,
   UpgradeOptions,
 } from './http/options.ts';

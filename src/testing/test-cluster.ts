@@ -46,9 +46,9 @@ export interface TestCluster {
   readonly endpoints: string;
   readonly admin: AdminClient;
   /** Works like `joinCluster`, with this cluster in place of the connection options. You can pass it on as a function. */
-  readonly join: <Name extends string, State = undefined, Prepared = unknown>(
-    options: WorkerOptions<Name, State, Prepared>,
-  ) => Promise<Worker<Name, State>>;
+  readonly join: <Name extends string, State = undefined, Prepared = unknown, Handlers = unknown>(
+    options: WorkerOptions<Name, State, Prepared, Handlers>,
+  ) => Promise<Worker<Name, State, Handlers>>;
   /** Works like `connectRouter`. The router closes with the cluster. */
   readonly router: (options?: Pick<RouterOptions, 'resources' | 'timeoutMs' | 'onError'>) => Promise<Router>;
   /**
@@ -152,9 +152,9 @@ class LocalCluster implements TestCluster {
     this.admin = new AdminClient(this.#connection);
   }
 
-  readonly join = async <Name extends string, State, Prepared>(
-    options: WorkerOptions<Name, State, Prepared>,
-  ): Promise<Worker<Name, State>> => {
+  readonly join = async <Name extends string, State, Prepared, Handlers>(
+    options: WorkerOptions<Name, State, Prepared, Handlers>,
+  ): Promise<Worker<Name, State, Handlers>> => {
     await this.#parts.checkClock?.();
     const host = { ...this.#connection, onStateChange: () => this.#pause(false) };
     const { session, control } = createTestWorker(options as WorkerOptions<Name, State>, host);

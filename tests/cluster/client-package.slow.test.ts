@@ -92,6 +92,27 @@ it.each(['mts', 'cts'])('its types compile alone in a strict project: .%s', (ext
   expect(compile(alone, `typed.${extension}`, program)).toBe('');
 });
 
+it('the message and the answer of a call have the types of its handler', () => {
+  const program = `
+    import { joinCluster, stateByKey, type Worker } from '@evenkeel/client';
+    const worker = await joinCluster({
+      id: 'w1',
+      resources: { sums: { shards: 2 }, names: { shards: 2 } },
+      ...stateByKey({ load: () => ({ sum: 0 }) }),
+      onCall: {
+        sums: ({ add }: { add: number }, { key, state }) => state.use(key, ({ sum }) => ({ sum: sum + add, at: new Date() })),
+        names: async (name: string): Promise<number> => (await worker.call('sums', name, { add: 1 })).sum,
+      },
+    });
+    export const answer: { sum: number; at: string } = await worker.call('sums', 'a', { add: 1 });
+    // @ts-expect-error
+    await worker.call('sums', 'a', { add: 'one' });
+    // @ts-expect-error
+    export const wrong: string = await worker.call('names', 'a', 'ann');
+    export const plain: Worker<'sums' | 'names', unknown> = worker;`;
+  expect(compile(alone, 'calls.mts', program)).toBe('');
+});
+
 it.each([
   ['import', 'mjs', null],
   ['require', 'cjs', null],

@@ -7,6 +7,7 @@ const LABELS = {
   handOverMs: 'evenkeel/hand-over-ms',
   prepareMs: 'evenkeel/prepare-ms',
   hopKey: 'evenkeel/hop-key',
+  takesCalls: 'evenkeel/takes-calls',
   fixedShards: 'evenkeel/fixed-shards',
 } as const;
 
@@ -25,6 +26,8 @@ export interface Traits {
   readonly prepareMs?: number | undefined;
   /** The public key with which other workers check the requests that this one passes on. */
   readonly hopKey?: string | undefined;
+  /** Set if the worker accepts the connections over which other workers call its keys. */
+  readonly takesCalls?: true | undefined;
   /** Set if the broker cannot move data between shards, so that its resources must not get more. */
   readonly fixedShards?: true | undefined;
 }
@@ -46,6 +49,10 @@ export function releaseOf(worker: Labelled): string {
 
 export function hopKeyOf(worker: Labelled): string | undefined {
   return worker?.labels?.[LABELS.hopKey];
+}
+
+export function takesCalls(worker: Labelled): boolean {
+  return worker?.labels?.[LABELS.takesCalls] === 'true';
 }
 
 /** Whether the broker's resources must not get more shards. An operator's labels cannot take back what it has registered. */

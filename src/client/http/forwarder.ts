@@ -1,16 +1,13 @@
 import { Agent } from 'node:http';
 import { Agent as TlsAgent } from 'node:https';
 import { EvenkeelError } from '../../errors.ts';
-import type { Random } from '../../platform/random.ts';
+import type { Clock } from '../../platform/clock.ts';
 import { mayHaveBegun } from '../begun.ts';
-import type { Connecting } from '../connecting/connection-options.ts';
-import { RouteWatch } from '../router/route-watch.ts';
-import type { Target } from '../router/routes.ts';
-import { Sending, type SendHost } from '../router/send.ts';
+import type { Owners } from '../worker/owners.ts';
 import { hasLeft, type Caller } from './caller.ts';
 import { Hop } from './hop.ts';
 import type { UpgradeOptions } from './options.ts';
-import { parseOrigin, type Origin } from './worker-address.ts';
+import type { Origin } from './worker-address.ts';
 
 type Agents = Record<Origin['protocol'], Agent>;
 
@@ -27,65 +24,32 @@ function agentsWith(timeout: number): Agents {
   };
 }
 
-interface ForwarderOptions extends Connecting {
-  readonly id: string;
-  readonly address: string | undefined;
-  readonly random: Random;
-  /** The keys of the worker's resources. */
-  readonly resources: readonly string[];
-  readonly onError: (error: EvenkeelError) => void;
+interface ForwarderOptions {
+  readonly clock: Clock;
+  readonly owners: Owners;
   /** Called when an owner could not be reached at its address. */
   readonly onHopFailed: (owner: string) => void;
 }
 
-interface Forwarding extends Pick<UpgradeOptions, 'idempotent' | 'agent'> {
+interface Forwarding extends Pick<UpgradeOptions, 'agent'> {
   /** The key of the resource. */
   readonly resource: string;
   readonly key: string;
   readonly timeoutMs: number;
+  readonly idempotent: boolean | undefined;
   /** Whether this worker owns the key now. */
   readonly isOwned: () => boolean;
 }
 
-/**
- * Forwards requests to the owners of their keys. It watches the routes, and keeps connections to the other
- * workers.
- */
+/** Forwards requests to the owners of their keys, and keeps connections to the other workers. */
 export class Forwarder {
-  readonly #host: SendHost;
-  readonly #onHopFailed: ForwarderOptions['onHopFailed'];
-  readonly #resources: readonly string[];
-  readonly #isSelf: (target: Target) => boolean;
+  readonly #options: ForwarderOptions;
   readonly #agents = { withKey: agentsWith(IDLE_MS.withKey), withoutKey: agentsWith(IDLE_MS.withoutKey) };
-  readonly #hops = new Map<Hop, { readonly resource: string; readonly target: Target }>();
-  /**
-   * The parsed address of each owner. The key is an object that the routes replace when the owner registers
-   * again.
-   */
-  readonly #origins = new WeakMap<Target['addresses'], Origin>();
+  readonly #hops = new Set<Hop>();
   #isStopped = false;
 
   constructor(options: ForwarderOptions) {
-    this.#onHopFailed = options.onHopFailed;
-    this.#resources = options.resources;
-    this.#isSelf = ({ leader, address }) => leader === options.id && address === options.address;
-    const listeners = new Set<() => void>();
-    const watch = new RouteWatch({
-      ...options,
-      onChange: () => {
-        for (const listener of listeners) listener();
-        for (const [hop, { resource, target }] of this.#hops)
-          if (watch.routes.isSuperseded(resource, target))
-            hop.superseded({ isOwnerUp: watch.routes.isUp(target) });
-      },
-      onError({ code, message, data, retriable }, times) {
-        // Retriable errors are not reported here, since the worker itself reports that the nodes are
-        // unreachable.
-        if (times === 1 && !retriable)
-          options.onError(new EvenkeelError(code, `the worker cannot pass requests on: ${message}`, data));
-      },
-    });
-    this.#host = { clock: options.clock, watch, listeners, isClosed: () => false };
+    this.#options = options;
   }
 
   /**
@@ -95,42 +59,34 @@ export class Forwarder {
    * @throws {EvenkeelError} if no owner accepts the request in time
    */
   forward(caller: Caller, forwarding: Forwarding): Promise<boolean> {
-    const { resource, key, timeoutMs, idempotent, isOwned } = forwarding;
-    const { clock } = this.#host;
+    const { resource, timeoutMs, idempotent, isOwned } = forwarding;
+    const { clock, owners, onHopFailed } = this.#options;
     const endMs = clock.now() + timeoutMs;
-    const sending = new Sending(this.#host, resource, key, {
-      timeoutMs,
-      idempotent,
-      awaitsAttempts: true,
-      // A stopped worker gives up if no other worker exists, since its successor may start only after this
-      // process has ended.
-      needsWorker: () => this.#isStopped,
-    });
-    return sending.run(async (target) => {
+    return owners.send(forwarding, async (target) => {
       if (hasLeft(caller)) return true;
       // Once part of the body has been read, the work needs a new request. So this worker then forwards to
       // itself.
       if (isOwned() && caller.body.isUntouched) return false;
-      if (!isOwned() && this.#isSelf(target))
+      if (!isOwned() && owners.isSelf(target))
         throw new EvenkeelError('unavailable', 'the shard has not started');
-      const origin = this.#originOf(target);
-      const hopKey = this.#host.watch.routes.hopKeyOf(target);
+      const origin = owners.originOf(target);
+      const hopKey = owners.routes.hopKeyOf(target);
       const agent = forwarding.agent ?? this.#agents[hopKey ? 'withKey' : 'withoutKey'][origin.protocol];
       const hop = new Hop(caller, { origin, hopKey, agent, clock, idempotent, waitMs: endMs - clock.now() });
-      this.#hops.set(hop, { resource, target });
+      this.#hops.add(hop);
       if (this.#isStopped) hop.endIfEndless();
       try {
-        await hop.run();
+        await owners.deliver(resource, target, hop);
         return true;
       } catch (error) {
         // The owner's refusal shows that its address works, and a caller that leaves shows nothing.
-        if (!hop.hasReachedOwner && !hasLeft(caller) && !mayHaveBegun(error))
-          this.#onHopFailed(target.leader);
+        if (!hop.hasReachedOwner && !hasLeft(caller) && !mayHaveBegun(error)) onHopFailed(target.leader);
         caller.mayHaveBegun ||= mayHaveBegun(error);
         if (caller.body.isWhole) throw error;
         throw new EvenkeelError('limit_exceeded', 'the body is too long to be sent again');
       } finally {
         this.#hops.delete(hop);
+        this.#disconnectIfDone();
       }
     });
   }
@@ -141,24 +97,13 @@ export class Forwarder {
    */
   workerStopped(): void {
     this.#isStopped = true;
-    for (const hop of this.#hops.keys()) hop.endIfEndless();
+    for (const hop of this.#hops) hop.endIfEndless();
+    this.#disconnectIfDone();
   }
 
-  /** Whether a worker of one of this worker's resources has registered the key. */
-  knows(hopKey: string): boolean {
-    return this.#host.watch.routes.hasHopKey(hopKey, this.#resources);
-  }
-
-  close(): void {
-    this.#host.watch.close();
+  #disconnectIfDone(): void {
+    if (!this.#isStopped || this.#hops.size > 0) return;
     for (const agents of Object.values(this.#agents))
       for (const agent of Object.values(agents)) agent.destroy();
-  }
-
-  #originOf({ leader, address, addresses }: Target): Origin {
-    const origin = this.#origins.get(addresses) ?? parseOrigin(address);
-    if (origin === null) throw new EvenkeelError('unavailable', `${leader} has registered no HTTP address`);
-    this.#origins.set(addresses, origin);
-    return origin;
   }
 }

@@ -2,14 +2,15 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { EvenkeelError } from '../../errors.ts';
-import { createSystemRandom } from '../../platform/random.ts';
 import { describeThrown } from '../../platform/thrown.ts';
 import { unawaited } from '../../platform/unawaited.ts';
-import { within } from '../../platform/waits.ts';
 import { parseResource } from '../keys.ts';
 import { ownerHeaders } from '../owner.ts';
 import { outsideTurns } from '../worker/turns.ts';
 import type { ServedShard, Work } from '../worker/options.ts';
+import type { Owners } from '../worker/owners.ts';
+import { runInTime } from '../worker/run-in-time.ts';
+import { inPresentWork } from '../worker/tickets.ts';
 import type { RequestOutcome } from '../worker/request-counts.ts';
 import type { ScopedWork } from '../worker/scopes.ts';
 import type { WorkerSession } from '../worker/session.ts';
@@ -50,7 +51,7 @@ interface Given<Name extends string, State, T> {
   readonly options: HandleOptions;
 }
 
-interface Call<Name extends string, State, T> extends Omit<Given<Name, State, T>, 'work'> {
+interface Taken<Name extends string, State, T> extends Omit<Given<Name, State, T>, 'work'> {
   readonly caller: Caller;
   readonly hop: ReceivedHop | null;
   /** Whether the program's middleware has seen the request. */
@@ -65,16 +66,14 @@ interface Call<Name extends string, State, T> extends Omit<Given<Name, State, T>
 export class Gateway<Name extends string, State> {
   readonly #session: WorkerSession<Name, State>;
   readonly #handOverMs: number;
-  /** The forwarder. After the worker has stopped, it stays open only while a request is being forwarded. */
-  #forwarder: Forwarder | null = null;
-  #forwarding = 0;
+  readonly #forwarder: Forwarder;
   /** The requests that the program has handed over as `ordered`. */
   readonly #takesTurn = new WeakSet<IncomingMessage>();
   /** For each kind of failure, the time before which it is not reported again. */
   readonly #quietUntilMs = new Map<string, number>();
 
   /** @throws {EvenkeelError} `invalid_argument` if other workers could not reach this one */
-  constructor(session: WorkerSession<Name, State>) {
+  constructor(session: WorkerSession<Name, State>, owners: Owners) {
     this.#session = session;
     this.#handOverMs = timesOf(session.options).handOverMs;
     if (parseOrigin(session.options.address ?? '') === null) {
@@ -82,15 +81,13 @@ export class Gateway<Name extends string, State> {
         'to take HTTP requests, give joinCluster the address of this server, such as http://10.0.0.7:8080';
       throw new EvenkeelError('invalid_argument', message);
     }
-    // The forwarder starts watching the routes now, so that it has them if the nodes become unreachable
-    // later.
-    this.#openForwarder();
-    unawaited(
-      session.stopped.then(() => {
-        this.#forwarder?.workerStopped();
-        this.#closeIfDone();
-      }),
-    );
+    owners.watch();
+    this.#forwarder = new Forwarder({
+      clock: session.connecting.clock,
+      owners,
+      onHopFailed: (owner) => session.monitor.requests.hopFailed(owner),
+    });
+    unawaited(session.stopped.then(() => this.#forwarder.workerStopped()));
   }
 
   /**
@@ -109,6 +106,9 @@ export class Gateway<Name extends string, State> {
     const isHop = hop !== null;
     const caller = callerOfRequest(request, response, wrapBody(request, { given: body, maxKeptBytes }));
     const respond: ScopedWork<Name, State, T> = (shard, running) => {
+      // A listener of the body may make a call, and the socket that emits its events has no async context.
+      if (this.#session.options.onCall !== undefined)
+        request.emit = inPresentWork(request.emit.bind(request));
       const exchange = new Exchange(caller, response, {
         clock: connecting.clock,
         shard,
@@ -165,11 +165,6 @@ export class Gateway<Name extends string, State> {
     });
   }
 
-  /** Whether a worker of one of this worker's resources has registered the key. */
-  knows(hopKey: string): boolean {
-    return this.#forwarder?.knows(hopKey) === true;
-  }
-
   /**
    * Reports the cause of a failed request to `onError`, at a limited rate. The answer to the caller does not
    * name the cause.
@@ -181,7 +176,7 @@ export class Gateway<Name extends string, State> {
     monitor.report(new EvenkeelError(code, `${what}: ${message}`, data));
   }
 
-  async #take<T>(call: Call<Name, State, T>): Promise<T | undefined> {
+  async #take<T>(call: Taken<Name, State, T>): Promise<T | undefined> {
     const { resource, key, caller, hop, options } = call;
     const { clock } = this.#session.connecting;
     if (hop !== null) this.#session.monitor.requests.hopReceived();
@@ -191,10 +186,18 @@ export class Gateway<Name extends string, State> {
     }
     const { timeoutMs = deadlineFor(this.#session.failoverMs) } = options;
     const endMs = clock.now() + (hop === null ? timeoutMs : Math.min(timeoutMs, waitOf(hop.mark)));
+    const work: ScopedWork<Name, State, T | undefined> = (shard, request) => {
+      if (hasLeft(caller)) return void request.count('skipped');
+      caller.body.discard();
+      return call.work(shard, request);
+    };
     do {
-      const outcome = hop?.proof === 'invalid' ? null : await this.#runHere(call, endMs);
-      if (outcome === 'busy') break;
-      if (outcome !== null) return outcome.value;
+      const outcome =
+        hop?.proof === 'invalid'
+          ? 'not_owner'
+          : await runInTime(this.#session, { resource, key, work, admission: options, endMs });
+      if (typeof outcome === 'object') return outcome.value;
+      if (outcome !== 'not_owner') break;
       if (hop !== null) {
         this.#session.monitor.requestRefused();
         // Only a worker learns who the owner is.
@@ -212,52 +215,18 @@ export class Gateway<Name extends string, State> {
   }
 
   /**
-   * Runs the work on this worker. Returns `null` if the worker does not own the key, and `busy` if the work
-   * could not begin in time.
-   */
-  async #runHere<T>(
-    { resource, key, caller, work, options }: Call<Name, State, T>,
-    endMs: number,
-  ): Promise<{ value: T | undefined } | 'busy' | null> {
-    const { clock } = this.#session.connecting;
-    const call = { isWanted: true, hasBegun: false };
-    const begin: ScopedWork<Name, State, T | undefined> = (shard, request) => {
-      if (!call.isWanted || hasLeft(caller)) {
-        request.count('skipped');
-        return undefined;
-      }
-      call.hasBegun = true;
-      caller.body.discard();
-      return work(shard, request);
-    };
-    const running = this.#session.tryRun(resource, key, begin, options);
-    if (running === null || call.hasBegun) return running;
-    try {
-      // The work has not begun yet: it waits for `onActivate`, or in the queue of its key.
-      return await within(clock, endMs - clock.now(), running, async () => {
-        call.isWanted = false;
-        return call.hasBegun ? running : 'busy';
-      });
-    } catch (error) {
-      if (call.hasBegun) throw error;
-      return 'busy';
-    }
-  }
-
-  /**
    * Forwards the request. Returns `true` once the caller has been answered, and `false` if this worker has
    * become the owner.
    */
-  async #passOn(call: Call<Name, State, unknown>, endMs: number): Promise<boolean> {
+  async #passOn(call: Taken<Name, State, unknown>, endMs: number): Promise<boolean> {
     const { resource, key, caller, options } = call;
     const session = this.#session;
     if (!hasLeft(caller)) caller.body.prepare();
     // The function `key` may have added headers, and an adapter may have made the request without raw ones.
     if (!call.isInFramework || caller.request.rawHeaders.length === 0) keepAddedHeaders(caller.request);
-    this.#forwarding++;
     session.monitor.requestForwarded();
     try {
-      const isAnswered = await this.#openForwarder().forward(caller, {
+      const isAnswered = await this.#forwarder.forward(caller, {
         idempotent: options.idempotent,
         agent: options.agent,
         resource: parseResource(resource).key,
@@ -275,9 +244,6 @@ export class Gateway<Name extends string, State> {
       // unusable. So the connection is broken off.
       if (error === thrown) this.#giveUp(caller, error.data['shardCause']);
       else breakOff(caller);
-    } finally {
-      this.#forwarding--;
-      this.#closeIfDone();
     }
     caller.body.discard();
     return true;
@@ -320,28 +286,6 @@ export class Gateway<Name extends string, State> {
       isWorking = false;
       if (shard.leaving.aborted) close();
     }
-  }
-
-  #openForwarder(): Forwarder {
-    const { connecting, options, monitor } = this.#session;
-    if (this.#forwarder !== null) return this.#forwarder;
-    this.#forwarder = new Forwarder({
-      ...connecting,
-      id: options.id,
-      address: options.address,
-      random: options.random ?? createSystemRandom(),
-      resources: Object.keys(options.resources).map((resource) => parseResource(resource).key),
-      onError: (error) => monitor.report(error),
-      onHopFailed: (owner) => monitor.requests.hopFailed(owner),
-    });
-    if (this.#session.state === 'stopped') this.#forwarder.workerStopped();
-    return this.#forwarder;
-  }
-
-  #closeIfDone(): void {
-    if (this.#session.state !== 'stopped' || this.#forwarding > 0) return;
-    this.#forwarder?.close();
-    this.#forwarder = null;
   }
 }
 

@@ -22,15 +22,19 @@ const PROVEN = Symbol('evenkeel hop');
 type Received = IncomingMessage & { [PROVEN]?: ReceivedHop | null };
 
 /** Returns the value of `evenkeel-caller`, or `undefined` if the owner has registered no valid key. */
-export function prove(ownersKey: string | undefined, claim: Claim): string | undefined {
+export function prove(ownersKey: string | undefined, claim: Claim | string | null): string | undefined {
   if (ownersKey === undefined || !trust(ownersKey)) return undefined;
   return `${ownersKey}.${ownHopKey()}.${tokenFor(ownersKey)}.${JSON.stringify(claim)}`;
 }
 
 /** Returns the proof that a hop offers to this process, or `null` if it offers none or has been accepted. */
 export function proofOf({ headers }: IncomingMessage): Proof | null {
-  const text = headers[CALLER_HEADER];
-  if (typeof text !== 'string' || headers[HOP_HEADER] === undefined) return null;
+  return headers[HOP_HEADER] === undefined ? null : parseProof(headers[CALLER_HEADER]);
+}
+
+/** Splits a value of `evenkeel-caller`. Returns `null` if it is not meant for this process. */
+export function parseProof(text: unknown): Proof | null {
+  if (typeof text !== 'string') return null;
   const [owner = '', sender = '', token = ''] = text.split('.', 3);
   // A process may have loaded this library twice, as under Jest. Each copy leaves the hops of the other alone.
   if (owner !== ownHopKey()) return null;

@@ -6,6 +6,7 @@ import { EvenkeelError } from '../../errors.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { OWNER_HEADER, parseOwner } from '../owner.ts';
+import { SILENCE_MS, type Delivery } from '../worker/owners.ts';
 import { lineAsSent } from './as-sent.ts';
 import { NO_BODY } from './body.ts';
 import { claimOf } from './caller-claim.ts';
@@ -29,11 +30,6 @@ import { closeForRestart, isWebSocket } from './web-socket.ts';
 
 const CONNECT_MS = 3_000;
 /**
- * How long a former owner may stay silent before the hop to it is cut off, ms. Its last answer may still be
- * on its way.
- */
-const SILENCE_MS = 1_000;
-/**
  * How long a former owner that is not down may take to begin its answer, ms. It may be busy with requests or saves, and so
  * slow to read a request. Only its refusal lets that request go to the new owner, unless the request is idempotent.
  */
@@ -51,7 +47,7 @@ interface HopOptions {
 }
 
 /** One attempt to forward a request or an upgrade to an owner, and to relay the answer to the caller. */
-export class Hop {
+export class Hop implements Delivery<void> {
   readonly #caller: Caller;
   readonly #options: HopOptions;
   readonly #mark: string;

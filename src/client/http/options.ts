@@ -9,7 +9,7 @@ import {
   wholeNumber,
   type Rules,
 } from '../connecting/option-checks.ts';
-import { RUN_RULES, type RunOptions, type ServedShard } from '../worker/options.ts';
+import { RUN_RULES, type RunOptions } from '../worker/options.ts';
 
 export const DEFAULT_KEPT_BODY_BYTES = 1024 * 1024;
 
@@ -64,15 +64,6 @@ export interface ServeOptions<Name extends string = string> extends Omit<HandleO
   readonly key: (
     request: IncomingMessage & { readonly url: string },
   ) => RequestKey<Name> | Promise<RequestKey<Name>>;
-}
-
-/** The shard of a request that `serve` has handed to the server's listeners. */
-export interface RequestShard<Name extends string = string, State = undefined> extends ServedShard<
-  Name,
-  State
-> {
-  /** What the option `key` has returned for the request. */
-  readonly key: string;
 }
 
 export const UPGRADE_RULES: Rules<UpgradeOptions> = {

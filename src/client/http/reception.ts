@@ -10,6 +10,7 @@ import { record } from './as-sent.ts';
 import { NO_BODY } from './body.ts';
 import { answer, ANSWERS, callerOfRequest } from './caller.ts';
 import { HOP_HEADER, REFUSED_HEADER } from './headers.ts';
+import { holdBack } from './hold-back.ts';
 import { isTrusted, trust } from './hop-keys.ts';
 import { acceptProof, proofOf, type Proof } from './hop-proof.ts';
 
@@ -34,8 +35,6 @@ interface RequestStart {
 
 const witnesses = new Set<Witness>();
 let isSubscribed = false;
-/** Gives a server its own `emit` back, while `holdBack` has replaced it. */
-let putBack: (() => void) | null = null;
 
 /**
  * Receives requests for a worker, and returns a function to call when it has stopped. The recording goes on
@@ -83,7 +82,7 @@ function receiveRequest(start: RequestStart): void {
   const proof = proofOf(request);
   if (proof === null) return;
   if (isFellow(proof.sender) && acceptProof(request, proof, false)) return keepConnection(start);
-  holdBack(start, (deliver) => unawaited(admitLate(start, proof, deliver)));
+  holdBack(start.server, request, (deliver) => unawaited(admitLate(start, proof, deliver)));
 }
 
 /**
@@ -102,25 +101,6 @@ function keepConnection({ request: { socket }, response, server }: RequestStart)
 
 function isFellow(key: string): boolean {
   return isTrusted(key) || ([...witnesses].some(({ knows }) => knows(key)) && trust(key));
-}
-
-/** Keeps the event that Node is about to emit for a request from the server's listeners. */
-function holdBack({ server, request }: RequestStart, onHeld: (deliver: () => void) => void): void {
-  putBack?.();
-  const own = Object.getOwnPropertyDescriptor(server, 'emit');
-  putBack = () => {
-    putBack = null;
-    if (own === undefined) Reflect.deleteProperty(server, 'emit');
-    else Object.defineProperty(server, 'emit', own);
-  };
-  server.emit = (event: string | symbol, ...args: unknown[]): boolean => {
-    putBack?.();
-    if (args[0] !== request) return server.emit(event, ...args);
-    onHeld(() => server.emit(event, ...args));
-    return true;
-  };
-  // Node emits the event at once, or never if it answers the request itself.
-  queueMicrotask(() => putBack?.());
 }
 
 /** Waits for the routes to show the sender of a hop, and refuses the hop if its proof still fails. */

@@ -3,7 +3,8 @@ import { EvenkeelError } from '../../errors.ts';
 import { describeThrown, fieldOf } from '../../platform/thrown.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import { checkOptions } from '../connecting/option-checks.ts';
-import type { ServedShard } from '../worker/options.ts';
+import type { RequestShard, ServedShard } from '../worker/options.ts';
+import type { Owners } from '../worker/owners.ts';
 import type { WorkerSession } from '../worker/session.ts';
 import { NO_BODY } from './body.ts';
 import { answer, ANSWERS, callerOfRequest, callerOfUpgrade } from './caller.ts';
@@ -13,7 +14,6 @@ import {
   SERVE_RULES,
   type RequestKey,
   type RequestRoute,
-  type RequestShard,
   type ServeOptions,
 } from './options.ts';
 import { openReception } from './reception.ts';
@@ -23,22 +23,24 @@ import { ServerFront, type Arrival } from './server-front.ts';
 /** The HTTP servers of a worker. It routes their requests by key, before any framework sees them. */
 export class Servers<Name extends string, State> {
   readonly #session: WorkerSession<Name, State>;
+  readonly #owners: Owners;
   /** The interceptor of each server. */
   readonly #fronts = new Map<unknown, ServerFront>();
   /** The property in which a request carries its shard. */
   readonly #shard = Symbol('evenkeel shard');
   #gateway: Gateway<Name, State> | null = null;
 
-  constructor(session: WorkerSession<Name, State>) {
+  constructor(session: WorkerSession<Name, State>, owners: Owners) {
     this.#session = session;
+    this.#owners = owners;
     if (parseOrigin(session.options.address ?? '') === null) return;
     const { clock } = session.connecting;
-    unawaited(session.stopped.then(openReception({ clock, knows: (key) => this.gateway.knows(key) })));
+    unawaited(session.stopped.then(openReception({ clock, knows: (key) => owners.knows(key) })));
   }
 
   /** The gateway. It is created on first use, because it opens a watch of the routes. */
   get gateway(): Gateway<Name, State> {
-    return (this.#gateway ??= new Gateway(this.#session));
+    return (this.#gateway ??= new Gateway(this.#session, this.#owners));
   }
 
   get fronts(): ServerFront[] {

@@ -141,7 +141,11 @@ export class ShardDocuments<Document> {
    *
    * @param begin - is called once the database has recorded the try, and returns what the edit is told about it
    */
-  ring(key: string, onAlarm: Edit<Document, unknown>, begin: (row: PostponedRow) => AlarmTry): Promise<void> {
+  async ring(
+    key: string,
+    onAlarm: Edit<Document, unknown>,
+    begin: (row: PostponedRow) => AlarmTry,
+  ): Promise<void> {
     const work = async (stored: StoredRow): Promise<void> => {
       if (this.shard.signal.aborted || this.#isLost()) return;
       const row = await stored.write(
@@ -152,7 +156,8 @@ export class ShardDocuments<Document> {
       // If somebody else has written the row meanwhile, that row says whether an alarm is left.
       if ((await this.#store(key, stored, row, draft.content, false)).kind === 'stored') draft.onStored?.();
     };
-    return this.#inLine(key, { work });
+    const inLine = (): Promise<void> => this.#inLine(key, { work });
+    return this.host === undefined ? inLine() : this.host.asWork(inLine);
   }
 
   /** Runs a task after the key's earlier ones. A hand-over waits for it, also if no request does. */

@@ -1,4 +1,4 @@
-import { hopKeyOf } from '../../../placement/model/broker/traits.ts';
+import { hopKeyOf, takesCalls } from '../../../placement/model/broker/traits.ts';
 import { splitShard } from '../../../placement/model/fields/names.ts';
 import {
   diagnoseShard,
@@ -53,6 +53,7 @@ type Copies = Pick<WatchedAssignment, 'inSync' | 'copyAddresses'>;
 /** A broker as routes need it. All shards that the broker leads share one such object. */
 interface Leader extends Pick<Target, 'leader' | 'address' | 'addresses'>, ShardOwner {
   readonly hopKey: string | undefined;
+  readonly takesCalls: boolean;
 }
 
 /**
@@ -94,13 +95,15 @@ export class Routes {
     return (this.#tables.get(resource)?.shards ?? 0) > 0;
   }
 
-  find(resource: string, key: string): Target | null {
+  /** @param orLeaving Whether an owner that is handing the shard over is returned too. */
+  find(resource: string, key: string, orLeaving = false): Target | null {
     const table = this.#tables.get(resource);
     const shard = shardOf(key, Math.max(1, table?.shards ?? 1));
     if (table === undefined || table.shards === 0) return null;
     const hint = table.hints.size === 0 ? undefined : table.hints.get(shard);
     const broker = (hint === undefined ? table.leaders[shard] : this.#brokers.get(hint.leader))?.current;
-    if (!broker || !isWorthTrying(hint ? null : causeIn(table, resource, shard))) return null;
+    const cause = hint ? null : causeIn(table, resource, shard);
+    if (!broker || !(isWorthTrying(cause) || (orLeaving && cause === 'fenced'))) return null;
     if (hint !== undefined && broker.presence !== 'up') return null;
     const { leader, address, addresses } = broker;
     const epoch = hint?.epoch ?? table.epochs[shard] ?? 0;
@@ -125,6 +128,12 @@ export class Routes {
 
   hopKeyOf({ leader }: Target): string | undefined {
     return this.#brokers.get(leader)?.current?.hopKey;
+  }
+
+  /** Like `hopKeyOf`, but `undefined` for a worker that takes no calls. */
+  callKeyOf({ leader }: Target): string | undefined {
+    const worker = this.#brokers.get(leader)?.current;
+    return worker?.takesCalls === true ? worker.hopKey : undefined;
   }
 
   /** Whether a worker of one of these resources has registered the key. */
@@ -308,6 +317,7 @@ function leaderOf(broker: WatchedBroker): Leader {
     address,
     addresses,
     hopKey: hopKeyOf(broker),
+    takesCalls: takesCalls(broker),
     ...shardOwnerOf(broker),
   };
 }

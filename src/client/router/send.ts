@@ -43,6 +43,8 @@ interface SendingOptions extends SendOptions {
    * last attempt may begin.
    */
   readonly awaitsAttempts?: boolean;
+  /** Whether an owner that is handing the shard over is tried too. */
+  readonly orLeaving?: boolean;
   /** While this returns `true`, the call fails at once if the resource has no workers. */
   readonly needsWorker?: () => boolean;
 }
@@ -200,7 +202,7 @@ export class Sending {
   }
 
   #target(): Target | null {
-    return this.#host.watch.routes.find(this.#resource, this.#key);
+    return this.#host.watch.routes.find(this.#resource, this.#key, this.#options.orLeaving);
   }
 
   #checkWorthWaiting({ isUncertain }: Failure): void {

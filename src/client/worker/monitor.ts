@@ -49,17 +49,18 @@ export interface WorkerMetric {
 const HELP = {
   has_lease: '1 while the worker has a lease, else 0',
   shards: 'Shards that the worker owns',
-  requests_in_flight: 'Calls of run that are under way',
-  requests_total: 'Calls of run that began their work',
-  requests_refused_total: 'Calls of run for a shard that the worker did not own',
+  requests_in_flight: 'Requests and calls whose work is under way on this worker',
+  requests_total: 'Requests and calls whose work has begun on this worker',
+  requests_refused_total: 'Requests and calls for a shard that the worker did not own',
   shards_acquired_total: 'Times that the worker began to own a shard',
   shards_released_total: 'Times that the worker was done with a shard',
   handler_failures_total: 'Errors thrown by onPrepare, onActivate, onShard or onDeactivate',
   hand_over_timeouts_total:
     'Times that a shard stopped waiting for its work after handOverMs, or for its save',
   leases_lost_total: 'Times that the worker lost its lease',
-  requests_forwarded_total: 'Requests and upgrades that were passed on, or waited for an owner',
-  requests_given_up_total: 'Requests and upgrades that the worker answered with 502 or 503',
+  requests_forwarded_total: 'Requests, upgrades and calls that were passed on, or waited for an owner',
+  requests_given_up_total:
+    'Requests and upgrades that the worker answered with 502 or 503, and calls that no owner answered',
   ...STORE_HELP,
 } as const;
 

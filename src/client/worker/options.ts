@@ -4,7 +4,7 @@ import { EvenkeelError } from '../../errors.ts';
 import type { Random } from '../../platform/random.ts';
 import { BROKER_RULES } from '../connecting/broker-rules.ts';
 import type { ConnectionOptions } from '../connecting/connection-options.ts';
-import { checkAddress } from '../http/worker-address.ts';
+import { checkAddress, parseOrigin } from '../http/worker-address.ts';
 import { parseResource } from '../keys.ts';
 import {
   checkOptions,
@@ -57,6 +57,22 @@ export interface ServedShard<Name extends string = string, State = undefined> ex
    */
   readonly reload: () => void;
 }
+
+/** The shard of a request that `serve` has routed, or of a call. */
+export interface RequestShard<Name extends string = string, State = undefined> extends ServedShard<
+  Name,
+  State
+> {
+  readonly key: string;
+}
+
+/** The handlers of `onCall`, by resource. A handler gets a message and its shard, and returns the answer. */
+export type CallHandlers<Name extends string = string, State = undefined> = {
+  // A method's parameter may be narrowed, so a handler can state the type of its message.
+  readonly [Resource in Name]?: {
+    answer(message: unknown, shard: RequestShard<Resource, State>): unknown;
+  }['answer'];
+};
 
 /** What a worker does for one request. */
 export type Work<Name extends string, State, T> = (shard: ServedShard<Name, State>) => T | Promise<T>;
@@ -111,6 +127,7 @@ export interface WorkerOptions<
   Name extends string = string,
   State = undefined,
   Prepared = unknown,
+  Handlers = unknown,
 > extends ConnectionOptions {
   /** Names this worker among the brokers of the cluster. No two running processes may share it. */
   readonly id: string;
@@ -147,6 +164,11 @@ export interface WorkerOptions<
    */
   readonly onDeactivate?: ((shard: ActiveShard<NoInfer<Name>, NoInfer<State>>) => unknown) | undefined;
   /**
+   * For each resource, the handler that answers `worker.call` on the owner of the key. It gets the message and the shard, as a
+   * route does. Other workers reach it through any HTTP server of this process that listens at `address`.
+   */
+  readonly onCall?: (Handlers & CallHandlers<NoInfer<Name>, NoInfer<State>>) | undefined;
+  /**
    * Tests what this worker depends on, such as `() => pool.query('SELECT 1')`. It is called with each heartbeat, and passes
    * unless it throws or returns `false`. A worker whose check keeps failing, while those of the others pass, loses its shards.
    */
@@ -180,7 +202,7 @@ export interface WorkerOptions<
 
 export type ShardHandlers<Name extends string, State> = Pick<
   WorkerOptions<Name, State>,
-  'onPrepare' | 'onActivate' | 'onShard' | 'onDeactivate'
+  'onPrepare' | 'onActivate' | 'onShard' | 'onDeactivate' | 'onCall'
 >;
 
 const RULES: Rules<WorkerOptions> = {
@@ -194,6 +216,10 @@ const RULES: Rules<WorkerOptions> = {
   activateMs: wholeNumber(1, 3_600_000),
   onShard: FUNCTION,
   onDeactivate: FUNCTION,
+  onCall: {
+    ...OBJECT,
+    expected: 'an object with a handler for each resource, such as { carts(message, shard) {} }',
+  },
   check: FUNCTION,
   onEvent: FUNCTION,
   onError: FUNCTION,
@@ -226,8 +252,21 @@ export function checkedResources<Name extends string, State>(
   });
   if (resources.length === 0)
     throw new EvenkeelError('invalid_argument', 'joinCluster: resources is empty: name at least one');
+  if (options.onCall !== undefined) checkCallHandlers(options.onCall, resources, options.address);
   const twice = resources.find(({ key }, at) => resources.findIndex((other) => other.key === key) < at);
   if (twice !== undefined)
     throw new EvenkeelError('invalid_argument', `joinCluster: resources names ${twice.key} twice`);
   return resources;
+}
+
+function checkCallHandlers(onCall: object, resources: readonly WorkerResource[], address = ''): void {
+  checkOptions(
+    'joinCluster: onCall',
+    onCall,
+    Object.fromEntries(resources.map(({ given }) => [given, FUNCTION])),
+  );
+  if (parseOrigin(address) !== null) return;
+  const message =
+    'joinCluster: onCall needs the address of an HTTP server of this process, such as http://10.0.0.7:8080';
+  throw new EvenkeelError('invalid_argument', message);
 }

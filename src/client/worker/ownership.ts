@@ -14,6 +14,7 @@ import type { ActiveShard, NewShard, OwnedShard, ServedShard, ShardHandlers } fr
 import type { RequestOutcome } from './request-counts.ts';
 import type { SaveRecord } from './save-record.ts';
 import { setScope, type Outcome, type RequestScope, type ScopedWork } from './scopes.ts';
+import { ShardTickets, type Ticket } from './tickets.ts';
 
 /** How often an ownership looks whether the saves of `stateByKey` have ended, once they outlast its limit, ms. */
 const SAVES_POLL_MS = 250;
@@ -67,8 +68,8 @@ interface OwnershipEvents {
  *   or when the ownership is interrupted.
  * - `ended`: only now may the shard get its next owner.
  *
- * Invariants: the phase only advances; a request begins only in `active`, with the right to serve; the signal
- * of the requests aborts before `saving`, and no request succeeds after that.
+ * Invariants: the phase only advances; a request begins only with the right to serve, and in `active` unless its
+ * ticket is taken in `draining`; the signal of the requests aborts before `saving`, and no request succeeds after that.
  */
 type Phase = 'activating' | 'active' | 'draining' | 'saving' | 'ended';
 
@@ -96,6 +97,8 @@ export class Ownership<Name extends string, State> implements RequestScope {
   /** Requests that wait for the end of `activating`. */
   readonly #waiting: (() => void)[] = [];
   readonly #onAbort = new Set<() => void>();
+  /** It is `null` if the worker makes no calls, which spares its requests an async context. */
+  readonly #tickets: ShardTickets | null;
   #queues: KeyQueues | null = null;
   #keyScope: KeyScope | null = null;
   #phase: Phase = 'activating';
@@ -119,6 +122,7 @@ export class Ownership<Name extends string, State> implements RequestScope {
     this.#events = events;
     this.#limit = new ResettableTimer(host.clock);
     this.#hurry = new ResettableTimer(host.clock);
+    this.#tickets = host.handlers.onCall === undefined ? null : new ShardTickets(host.clock);
     // The limit on listeners is lifted, since any number of requests may listen to the signal.
     setMaxListeners(0, this.#owning.signal);
     setScope(this.shard, this);
@@ -167,6 +171,7 @@ export class Ownership<Name extends string, State> implements RequestScope {
       isExclusive: () => this.#host.isExclusive?.() ?? true,
       hasKey: (key) => shardOf(key, shards) === this.shard.shard,
       holdSave: () => this.#holdSave(),
+      asWork: (work) => this.#asWork(work),
       reloadShardIf: (holds) => this.#reloadIf(holds),
       onStuck: (pending) => this.#savesStuck(pending),
       onDiscarded: (key) => this.#host.monitor.keyDiscarded(this.shard, key),
@@ -182,10 +187,16 @@ export class Ownership<Name extends string, State> implements RequestScope {
     unawaited(this.#runHandlers(prepared === undefined ? this.shard : { ...this.shard, prepared }));
   }
 
+  /** Whether the shard is leaving, and still takes a call with this ticket. */
+  takes(ticket: Ticket | undefined): boolean {
+    const awaitsWork = this.#phase === 'draining' && this.#isActivated && !this.#serving.isAborted;
+    return awaitsWork && ticket !== undefined && this.#tickets?.takes(ticket) === true;
+  }
+
   /** Runs a request once the shard is active. Returns `null`, without a call of `work`, if the ownership ends first. */
-  async run<T>(key: string, work: ScopedWork<Name, State, T>): Promise<Outcome<T> | null> {
+  async run<T>(key: string, work: ScopedWork<Name, State, T>, ticket?: Ticket): Promise<Outcome<T> | null> {
     if (this.#phase === 'activating') await new Promise<void>((resolve) => this.#waiting.push(resolve));
-    if (!this.isActive || !this.#host.confirmRight()) return null;
+    if (!(this.isActive || this.takes(ticket)) || !this.#host.confirmRight()) return null;
     const { monitor } = this.#host;
     const release = this.hold();
     const keys = this.#keyScope;
@@ -200,7 +211,10 @@ export class Ownership<Name extends string, State> implements RequestScope {
     monitor.requestBegan();
     keys?.countRequest(key, 1);
     try {
-      const value = await work(this.#forRequest(key), { scope: this, count, usesOfKey });
+      const value = await this.#asWork(
+        () => work(this.#forRequest(key), { scope: this, count, usesOfKey }),
+        ticket,
+      );
       count('succeeded');
       this.checkLease();
       return { value, isLate: this.#serving.isAborted };
@@ -219,8 +233,11 @@ export class Ownership<Name extends string, State> implements RequestScope {
     key: string,
     maxQueued: number,
     work: ScopedWork<Name, State, T>,
+    ticket?: Ticket,
   ): Promise<Outcome<T> | null> {
-    return (this.#queues ??= new KeyQueues(this.#host.clock)).run(key, maxQueued, () => this.run(key, work));
+    return (this.#queues ??= new KeyQueues(this.#host.clock)).run(key, maxQueued, () =>
+      this.run(key, work, ticket),
+    );
   }
 
   hold(onAbort?: () => void): () => void {
@@ -246,7 +263,8 @@ export class Ownership<Name extends string, State> implements RequestScope {
   end(): void {
     if (!this.isOwned) return;
     this.#enter('draining');
-    this.#queues?.dissolve();
+    this.#tickets?.beginLeaving();
+    this.#queues?.dismiss();
     this.#drainingAtMs = this.#host.clock.now();
     this.#limit.set(() => this.#drainTimedOut(), this.#host.handOverMs);
     // The hold makes the signal's listeners run before `onDeactivate`.
@@ -322,6 +340,11 @@ export class Ownership<Name extends string, State> implements RequestScope {
     return this.#isActivated ? this.#host.handlers.onDeactivate !== undefined : this.pendingSaves !== null;
   }
 
+  /** Runs work that a hand-over waits for. */
+  #asWork<T>(work: () => T | Promise<T>, ticket?: Ticket): T | Promise<T> {
+    return this.#tickets === null ? work() : this.#tickets.run(ticket, work);
+  }
+
   #forRequest(key: string): ServedShard<Name, State> {
     const { resource, shard, epoch, state, signal: leaving } = this.#active;
     const reload = (): void => {
@@ -376,7 +399,7 @@ export class Ownership<Name extends string, State> implements RequestScope {
         this.#limit.clear();
         this.#enter('active');
         monitor.activated(this.shard, clock.now() - startedAtMs);
-        await handlers.onShard?.(this.#active);
+        await this.#asWork(() => handlers.onShard?.(this.#active));
       }
     } catch (cause) {
       if (this.isOwned) {
@@ -416,6 +439,8 @@ export class Ownership<Name extends string, State> implements RequestScope {
   #save(): void {
     const { clock, handOverMs, saveMs } = this.#host;
     this.#enter('saving');
+    this.#tickets?.endLeaving();
+    this.#queues?.dismiss();
     this.#hurry.clear();
     this.#abort(this.#serving);
     if (!this.#needsSave) return this.#finish();

@@ -3,8 +3,14 @@ import { EvenkeelError } from '../../errors.ts';
 import { VERSION } from '../../version.ts';
 import { processWide } from '../process-wide.ts';
 import type { KeyScope } from './keys/key-scope.ts';
-import type { OwnedShard, ServedShard } from './options.ts';
+import type { OwnedShard, RunOptions, ServedShard } from './options.ts';
 import type { RequestOutcome } from './request-counts.ts';
+import type { Ticket } from './tickets.ts';
+
+/** What decides when the work of a request or a call may begin. */
+export interface Admission extends RunOptions {
+  readonly ticket?: Ticket | undefined;
+}
 
 /** What the work of a request has returned. */
 export interface Outcome<T> {

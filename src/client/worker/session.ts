@@ -28,7 +28,7 @@ import {
   type WorkerOptions,
   type WorkerResource,
 } from './options.ts';
-import type { Outcome, ScopedWork } from './scopes.ts';
+import type { Admission, Outcome, ScopedWork } from './scopes.ts';
 import { Readiness } from './readiness.ts';
 import { createResource } from './resources.ts';
 import { WorkerShards, type Permission } from './shards.ts';
@@ -241,10 +241,13 @@ export class WorkerSession<Name extends string, State> {
     resource: Name,
     key: string,
     work: ScopedWork<Name, State, T>,
-    { ordered = false, maxQueued = DEFAULT_MAX_QUEUED }: RunOptions,
+    { ordered = false, maxQueued = DEFAULT_MAX_QUEUED, ticket }: Admission,
   ): Promise<Outcome<T> | null> | null {
-    const ownership = this.#shards.ownershipOf(resource, key);
-    return ownership && (ordered ? ownership.runInOrder(key, maxQueued, work) : ownership.run(key, work));
+    const ownership = this.#shards.ownershipOf(resource, key, ticket);
+    return (
+      ownership &&
+      (ordered ? ownership.runInOrder(key, maxQueued, work, ticket) : ownership.run(key, work, ticket))
+    );
   }
 
   async run<T>(resource: Name, key: string, work: Work<Name, State, T>, options?: RunOptions): Promise<T> {
@@ -516,7 +519,7 @@ function buildRegistration<Name extends string, State>(
   options: WorkerOptions<Name, State>,
   resources: readonly WorkerResource[],
 ): Registration {
-  const { id, address, zone, weight, labels, release, onPrepare, onDeactivate } = options;
+  const { id, address, zone, weight, labels, release, onPrepare, onDeactivate, onCall } = options;
   const times = timesOf(options);
   const prepareMs = onPrepare && times.prepareMs;
   const handOverMs = onDeactivate ? times.releaseMs : options.handOverMs;
@@ -528,7 +531,7 @@ function buildRegistration<Name extends string, State>(
     labels: {
       ...labels,
       ...Object.fromEntries(named),
-      ...traitLabels({ release, handOverMs, prepareMs, hopKey }),
+      ...traitLabels({ release, handOverMs, prepareMs, hopKey, takesCalls: onCall && true }),
     },
     ...(zone !== undefined && { zone }),
     ...(weight !== undefined && { weight }),

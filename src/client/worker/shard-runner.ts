@@ -7,6 +7,7 @@ import { KeptKeys } from './keys/kept-keys.ts';
 import type { HeldKeys, PendingSaves } from './keys/key-scope.ts';
 import { Ownership, type OwnershipHost } from './ownership.ts';
 import { TIMES } from '../../../placement/service/times.ts';
+import type { Ticket } from './tickets.ts';
 
 /** After this many failures the worker asks the cluster to give the shard to another. */
 const FAILURES_PER_RELEASE = 3;
@@ -71,6 +72,11 @@ export class ShardRunner<Name extends string, State> {
   /** The present ownership, unless it is ending. */
   get ownership(): Ownership<Name, State> | null {
     return this.#ownership?.isOwned === true ? this.#ownership : null;
+  }
+
+  /** Like `ownership`, but also one that is ending, if it still takes a call with this ticket. */
+  ownershipFor(ticket: Ticket | undefined): Ownership<Name, State> | null {
+    return this.#ownership?.takes(ticket) === true ? this.#ownership : this.ownership;
   }
 
   get isIdle(): boolean {

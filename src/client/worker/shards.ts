@@ -27,6 +27,7 @@ import { SaveRecord } from './save-record.ts';
 import { ShardRunner } from './shard-runner.ts';
 import { StartQueue } from './start-queue.ts';
 import type { StoreCheck } from './store-check.ts';
+import type { Ticket } from './tickets.ts';
 
 /** The fraction of an ending lease that requests may use. The rest is for the save. */
 const REQUESTS_PART = 1 / 8;
@@ -207,9 +208,9 @@ export class WorkerShards<Name extends string, State> {
   }
 
   /** Returns the ownership of a key, if the worker may serve it at this moment. */
-  ownershipOf(resource: string, key: string): Ownership<Name, State> | null {
+  ownershipOf(resource: string, key: string, ticket?: Ticket): Ownership<Name, State> | null {
     const table = this.#table(resource);
-    const ownership = table.runners.get(shardOf(key, table.shards))?.ownership ?? null;
+    const ownership = table.runners.get(shardOf(key, table.shards))?.ownershipFor(ticket) ?? null;
     return ownership !== null && this.#mayServe(table) ? ownership : null;
   }
 

@@ -4,6 +4,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { EvenkeelError } from '../../errors.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
+import { processWide } from '../process-wide.ts';
 
 /**
  * How long a call waits for a turn whose own work has made the call, ms. Nothing shows whether that work awaits it. If
@@ -22,12 +23,16 @@ interface Turn {
 }
 
 /** The turn in whose work the present code runs. */
-const present = new AsyncLocalStorage<Turn | undefined>();
+const present = processWide('turns', new AsyncLocalStorage<Turn | undefined>());
 
 /** Returns a function that runs as part of the present turn, also if an event of a socket calls it. */
 export function inPresentTurn<Args extends unknown[], T>(work: (...args: Args) => T): (...args: Args) => T {
   const turn = present.getStore();
   return (...args) => present.run(turn, work, ...args);
+}
+
+export function isInTurn(): boolean {
+  return openTurns().length > 0;
 }
 
 /** Calls `work` outside any turn, so that the calls which it makes do not count as made by the present turn. */

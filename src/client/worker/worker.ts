@@ -3,12 +3,13 @@ import type { Server } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { MAX_STOPPING_MS } from '../../../placement/model/broker/shutdown.ts';
 import type { EvenkeelError } from '../../errors.ts';
+import { Calls, noOwnHandler } from '../calls/calls.ts';
+import type { AnswerOf, CallOptions, MessageOf } from '../calls/options.ts';
 import { checkOptions, wholeNumber } from '../connecting/option-checks.ts';
 import {
   HANDLE_RULES,
   UPGRADE_RULES,
   type HandleOptions,
-  type RequestShard,
   type ServeOptions,
   type UpgradeOptions,
 } from '../http/options.ts';
@@ -16,11 +17,19 @@ import { Servers } from '../http/servers.ts';
 import type { Owner } from '../owner.ts';
 import { exitOnSignal, type ExitOptions } from './exit.ts';
 import type { WorkerMetric, WorkerState } from './monitor.ts';
-import { checkWork, type OwnedShard, type RunOptions, type Work, type WorkerOptions } from './options.ts';
+import {
+  checkWork,
+  type OwnedShard,
+  type RequestShard,
+  type RunOptions,
+  type Work,
+  type WorkerOptions,
+} from './options.ts';
+import { Owners } from './owners.ts';
 import { WorkerSession } from './session.ts';
 
 /** A process that owns some shards of its resources. `joinCluster` returns it. */
-export interface Worker<Name extends string = string, State = undefined> {
+export interface Worker<Name extends string = string, State = undefined, Handlers = unknown> {
   readonly id: string;
   /** What the worker is doing at this moment. */
   readonly state: WorkerState;
@@ -48,6 +57,22 @@ export interface Worker<Name extends string = string, State = undefined> {
    * const count = await worker.run('counters', key, ({ state }) => state.get(key));
    */
   run<T>(resource: Name, key: string, work: Work<Name, State, T>, options?: RunOptions): Promise<T>;
+  /**
+   * Sends a JSON message to the handler in `onCall` of the key's owner, which may be this worker, and returns its answer. The
+   * call waits through a hand-over or a failover, and is not repeated once its handler may have begun.
+   *
+   * @throws {EvenkeelError} `unavailable` if the handler has not begun, and `outcome_unknown` if it may have. `unknown_method`
+   *   if the owner has no such handler; `invalid_argument`; `limit_exceeded`. What the handler throws is passed on with its
+   *   `code`, but `unavailable` becomes `outcome_unknown`.
+   * @example
+   * const balance = await worker.call('accounts', 'ann', { add: 5 });
+   */
+  call<Resource extends Name>(
+    resource: Resource,
+    key: string,
+    message: MessageOf<Handlers, Resource>,
+    options?: CallOptions,
+  ): Promise<AnswerOf<Handlers, Resource>>;
   /**
    * The low-level form of `serve`, for a key that only the framework knows. Middleware before it runs on two workers.
    *
@@ -157,23 +182,28 @@ export interface Worker<Name extends string = string, State = undefined> {
  * });
  * worker.exitOnSignal();
  */
-export async function joinCluster<Name extends string, State = undefined, Prepared = unknown>(
-  options: WorkerOptions<Name, State, Prepared>,
-): Promise<Worker<Name, State>> {
+export async function joinCluster<
+  Name extends string,
+  State = undefined,
+  Prepared = unknown,
+  Handlers = unknown,
+>(options: WorkerOptions<Name, State, Prepared, Handlers>): Promise<Worker<Name, State, Handlers>> {
   const session = new WorkerSession(options as WorkerOptions<Name, State>);
   await session.join();
   return createWorker(options.id, session);
 }
 
 /** Builds the public worker object around a session that has joined. */
-export function createWorker<Name extends string, State>(
+export function createWorker<Name extends string, State, Handlers>(
   id: string,
   session: WorkerSession<Name, State>,
-): Worker<Name, State> {
+): Worker<Name, State, Handlers> {
   let closing: Promise<void> | undefined;
   const close = (timeoutMs?: number, saveForMs?: number): Promise<void> =>
     (closing ??= session.close(timeoutMs, saveForMs));
-  const servers = new Servers(session);
+  const owners = new Owners(session);
+  const servers = new Servers(session, owners);
+  const calls = session.options.onCall && new Calls(session, owners);
   return {
     id,
     get state() {
@@ -184,7 +214,13 @@ export function createWorker<Name extends string, State>(
     },
     stopped: session.stopped,
     run: (resource, key, work, options) => session.run(resource, key, work, options),
-    serve: (server, options) => servers.serve(server, options),
+    call: (resource, key, message, options) =>
+      (calls?.call(resource, key, message, options) ??
+        Promise.reject(noOwnHandler(resource))) as Promise<never>,
+    serve(server, options) {
+      servers.serve(server, options);
+      calls?.serve(server, options.agent);
+    },
     shardFor: (request) => servers.shardFor(request),
     exitOnSignal: (options = {}) =>
       exitOnSignal({ session, servers, close: (saveForMs) => close(undefined, saveForMs) }, options),

@@ -8,4 +8,5 @@ export const CLOSE = {
   tryLater: 1013,
   protocol: 4002,
   replaced: 4003,
+  allAnswered: 4004,
 } as const;

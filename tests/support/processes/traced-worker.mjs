@@ -1,4 +1,4 @@
-// A worker under the instrumentation of OpenTelemetry. It answers with the trace of its route, and prints each span.
+// A worker under the instrumentation of OpenTelemetry. It answers with the trace of its route or handler, and prints each span.
 import { createRequire } from 'node:module';
 import { context, propagation, trace } from '@opentelemetry/api';
 import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
@@ -21,12 +21,17 @@ registerInstrumentations({ instrumentations: [new HttpInstrumentation()] });
 const http = createRequire(import.meta.url)('node:http');
 const { joinCluster } = await import('../../../dist/src/client/index.js');
 
+const traceId = () => trace.getActiveSpan()?.spanContext().traceId;
 const [endpoints, port] = process.argv.slice(2);
 const worker = await joinCluster({
   ...{ id: `w${port}`, endpoints, address: `http://127.0.0.1:${port}`, timeoutMs: 60_000 },
   resources: { traced: { shards: 1 } },
   onShard: () => console.log('owns'),
+  onCall: { traced: traceId },
 });
-const server = http.createServer((_, response) => response.end(trace.getActiveSpan()?.spanContext().traceId));
-worker.serve(server, { resource: 'traced', key: () => 'key' });
+const server = http.createServer(({ url }, response) => {
+  if (url === '/call') worker.call('traced', 'key', null).then((id) => response.end(id), console.error);
+  else response.end(traceId());
+});
+worker.serve(server, { resource: 'traced', key: ({ url }) => (url === '/call' ? null : 'key') });
 server.listen(Number(port), '127.0.0.1', () => console.log('listens'));

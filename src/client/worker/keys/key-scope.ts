@@ -88,6 +88,8 @@ export interface KeyScopeHost {
   readonly hasKey: (key: string) => boolean;
   /** Makes the save of a hand-over wait until the returned function is called. */
   readonly holdSave: () => () => void;
+  /** Runs work that no request has begun, so that a hand-over lets its calls through. */
+  readonly asWork: <T>(work: () => Promise<T>) => T | Promise<T>;
   /** Loads the whole shard again if the condition still holds after `handOverMs`. */
   readonly reloadShardIf: (holds: () => boolean) => void;
   readonly onStuck: (saves: PendingSaves) => void;

@@ -1,0 +1,173 @@
+import type { EventEmitter } from 'node:events';
+import type { Agent } from 'node:http';
+import { EvenkeelError } from '../../errors.ts';
+import { describeThrown, fieldOf } from '../../platform/thrown.ts';
+import { unawaited } from '../../platform/unawaited.ts';
+import { deadlineFor } from '../../protocol/index.ts';
+import { mayHaveBegun } from '../begun.ts';
+import { checkOptions } from '../connecting/option-checks.ts';
+import { UPGRADE_RULES } from '../http/options.ts';
+import { shardOf, parseResource } from '../keys.ts';
+import type { Target } from '../router/routes.ts';
+import type { Owners } from '../worker/owners.ts';
+import type { WorkerSession } from '../worker/session.ts';
+import { withTicket } from '../worker/tickets.ts';
+import { Inbox } from './inbox.ts';
+import { watchForLinks } from './link-reception.ts';
+import { Links } from './links.ts';
+import {
+  decodeError,
+  decodeValue,
+  encodeValue,
+  errorReply,
+  noHandler,
+  type Call,
+  type Reply,
+} from './messages.ts';
+import { OpenCalls } from './open-calls.ts';
+import { CALL_LIMITS, type CallOptions } from './options.ts';
+import { inSpan, traceHeaders } from './traces.ts';
+
+/** The longest time limit, which is that of a timer, ms. */
+const MAX_TIMEOUT_MS = 2 ** 31 - 1;
+
+/** One call on its way through its attempts. */
+interface Journey<Name> {
+  readonly resource: Name;
+  readonly call: Call;
+  readonly options: CallOptions;
+  readonly endMs: number;
+}
+
+/** The caller's end of the calls of a worker with `onCall`. */
+export class Calls<Name extends string, State> {
+  readonly #session: WorkerSession<Name, State>;
+  readonly #owners: Owners;
+  readonly #inbox: Inbox<Name, State>;
+  readonly #links: Links;
+  /** The resources that have a handler. */
+  readonly #resources = new Map<string, { key: string; shards: number; open: OpenCalls }>();
+  /** The agent of `serve`, for the calls that name none. */
+  #agent: Agent | undefined;
+
+  constructor(session: WorkerSession<Name, State>, owners: Owners) {
+    const { connecting, options, monitor } = session;
+    this.#session = session;
+    this.#owners = owners;
+    this.#inbox = new Inbox(session);
+    this.#links = new Links({
+      id: options.id,
+      address: options.address ?? '',
+      clock: connecting.clock,
+      owners,
+      take: (call, waitMs) => this.#inbox.take(call, waitMs),
+      onReached: () => monitor.requests.hopReceived(),
+      onMissed: (owner) => monitor.requests.hopFailed(owner),
+    });
+    for (const name of Object.keys(options.resources) as Name[]) {
+      const [{ key }, { shards }] = [parseResource(name), options.resources[name]];
+      if (options.onCall?.[name] !== undefined)
+        this.#resources.set(name, { key, shards, open: new OpenCalls() });
+    }
+    owners.watch();
+    unawaited(session.stopped.then(() => this.#links.workerStopped()));
+  }
+
+  /** Takes links on a server of `serve`, also if it gets its connections without listening. */
+  serve(server: EventEmitter, agent: Agent | undefined): void {
+    watchForLinks(server);
+    this.#agent ??= agent;
+  }
+
+  async call(resource: Name, key: string, message: unknown, given?: CallOptions): Promise<unknown> {
+    const { connecting, failoverMs } = this.#session;
+    const table = this.#resources.get(resource);
+    if (table === undefined) throw noOwnHandler(resource);
+    if (given !== undefined) checkOptions('call', given, UPGRADE_RULES);
+    const options = given ?? {};
+    const { ordered, maxQueued, timeoutMs = deadlineFor(failoverMs) } = options;
+    const endMs = connecting.clock.now() + Math.min(timeoutMs, MAX_TIMEOUT_MS);
+    const shard = shardOf(key, table.shards);
+    const json = encodeValue(message, 'call: the message', Buffer.byteLength(key));
+    const end = table.open.begin(shard, Buffer.byteLength(json) + Buffer.byteLength(key));
+    const send = (): Promise<unknown> =>
+      withTicket(async (ticket) => {
+        if (ticket !== undefined && ticket.depth >= CALL_LIMITS.depth) throw tooDeep();
+        const call = { resource: table.key, key, json, ordered, maxQueued, ticket, trace: traceHeaders() };
+        return this.#send({ resource, call, options, endMs });
+      });
+    try {
+      return await inSpan({ kind: 'client', resource }, send);
+    } finally {
+      end();
+    }
+  }
+
+  async #send(journey: Journey<Name>): Promise<unknown> {
+    const { resource, call, options, endMs } = journey;
+    const { connecting, monitor } = this.#session;
+    let isUncertain = false;
+    const attempt = async (target: Target | null): Promise<Reply> => {
+      try {
+        const reply = await this.#attempt(journey, target);
+        if (reply[0] === 'elsewhere') throw decodeError(reply[1]);
+        return reply;
+      } catch (error) {
+        isUncertain ||= mayHaveBegun(error);
+        throw error;
+      }
+    };
+    const findOwner = (): Promise<Reply> => {
+      const { idempotent } = options;
+      const timeoutMs = Math.ceil(endMs - connecting.clock.now());
+      monitor.requestForwarded();
+      const orLeaving = call.ticket !== undefined;
+      return this.#owners.send(
+        { resource: call.resource, key: call.key, timeoutMs, idempotent, orLeaving },
+        attempt,
+      );
+    };
+    // A key of this worker needs no routes, which it may lack while the nodes are unreachable.
+    const replied =
+      this.#session.owns(resource, call.key) === null
+        ? findOwner()
+        : attempt(null).catch((error: unknown) =>
+            isUncertain && options.idempotent !== true ? Promise.reject(error) : findOwner(),
+          );
+    const [kind, json] = await replied.catch((error: unknown) => {
+      monitor.requestGivenUp();
+      throw givenUp(error, isUncertain);
+    });
+    if (kind === 'answer') return decodeValue(json);
+    const error = decodeError(json);
+    throw fieldOf(error, 'code') === 'unavailable' ? givenUp(error, isUncertain) : error;
+  }
+
+  /** @param target `null` stands for this worker. */
+  #attempt({ resource, call, options, endMs }: Journey<Name>, target: Target | null): Promise<Reply> {
+    const owners = this.#owners;
+    if (target === null || owners.isSelf(target) || this.#session.owns(resource, call.key) !== null)
+      return this.#inbox.take(call, endMs - this.#session.connecting.clock.now());
+    const hopKey = owners.routes.callKeyOf(target);
+    if (hopKey === undefined) return Promise.resolve(errorReply(noHandler(target.leader, resource)));
+    const link = this.#links.to(target, hopKey, options.agent ?? this.#agent);
+    return owners.deliver(call.resource, target, link.deliveryOf(call, endMs));
+  }
+}
+
+export function noOwnHandler(resource: unknown): EvenkeelError {
+  return new EvenkeelError('invalid_argument', `call: this worker has no onCall for ${String(resource)}`);
+}
+
+/** Returns the error for a call that no handler has answered. Its code says only whether one may have begun. */
+function givenUp(cause: unknown, isUncertain: boolean): EvenkeelError {
+  const data = cause instanceof EvenkeelError ? cause.data : {};
+  return isUncertain
+    ? new EvenkeelError('outcome_unknown', describeThrown(cause), { ...data, outcome: 'unknown' })
+    : new EvenkeelError('unavailable', describeThrown(cause), data);
+}
+
+function tooDeep(): EvenkeelError {
+  const message = `call: ${CALL_LIMITS.depth} handlers have led to this call, so they seem to call each other in a circle`;
+  return new EvenkeelError('limit_exceeded', message, { reason: 'too_deep' });
+}

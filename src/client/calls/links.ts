@@ -1,0 +1,169 @@
+import type { Agent, IncomingMessage } from 'node:http';
+import { isIPv6 } from 'node:net';
+import type { Duplex } from 'node:stream';
+import type { Clock } from '../../platform/clock.ts';
+import { WebSocket, WebSocketServer } from '../../platform/net/ws.ts';
+import { messageOf } from '../../platform/thrown.ts';
+import { answer, ANSWERS, callerOfUpgrade } from '../http/caller.ts';
+import { CALLER_HEADER, REFUSED_BY_HEADER } from '../http/headers.ts';
+import { isTokenOf, ownHopKey, trust } from '../http/hop-keys.ts';
+import { parseProof, prove } from '../http/hop-proof.ts';
+import type { Target } from '../router/routes.ts';
+import type { Owners } from '../worker/owners.ts';
+import { acceptLinks, LINK_HEADER } from './link-reception.ts';
+import { Link, MAX_FRAME_BYTES } from './link.ts';
+import { refusal, type Call, type Reply } from './messages.ts';
+
+const SUBPROTOCOL = 'evenkeel.calls.1';
+const PATH = '/evenkeel-calls';
+/** How long a link may take to open, ms. A busy worker accepts only one connection in each turn of its event loop. */
+const CONNECT_MS = 10_000;
+const SOCKET_OPTIONS = { perMessageDeflate: false, maxPayload: MAX_FRAME_BYTES };
+
+interface LinksOptions {
+  readonly id: string;
+  readonly address: string;
+  readonly clock: Clock;
+  readonly owners: Owners;
+  readonly take: (call: Call, waitMs: number) => Promise<Reply>;
+  /** Called for each call that has reached this worker at its address. */
+  readonly onReached: () => void;
+  /** Called for each call that could not reach an owner at its address. */
+  readonly onMissed: (owner: string) => void;
+}
+
+interface Peer {
+  readonly id: string;
+  readonly hopKey: string;
+}
+
+/**
+ * The links of one worker, one for each other worker. Both ends of a link prove themselves as the sender of a hop does, since
+ * both send calls. If two workers dial each other at once, they keep the link that the one with the lower id has dialed.
+ */
+export class Links {
+  readonly #options: LinksOptions;
+  /** The link that new calls take, by `nameOf` the other worker. */
+  readonly #current = new Map<string, { readonly link: Link; readonly isDialed: boolean }>();
+  readonly #all = new Set<Link>();
+  readonly #server = new WebSocketServer({ ...SOCKET_OPTIONS, noServer: true, clientTracking: false });
+  readonly #stopAccepting: () => void;
+  #isStopped = false;
+
+  constructor(options: LinksOptions) {
+    const { id, address } = options;
+    this.#options = options;
+    this.#stopAccepting = acceptLinks(addressee({ id, hopKey: ownHopKey() }, address), (...upgrade) =>
+      this.#accept(...upgrade),
+    );
+    this.#server.on('headers', (lines, { headers }) => {
+      lines.push(`${CALLER_HEADER}: ${prove(parseProof(headers[CALLER_HEADER])?.sender, null)}`);
+    });
+  }
+
+  /** Returns the link to an owner, and dials it if there is none. */
+  to(target: Target, hopKey: string, agent: Agent | undefined): Link {
+    const peer = { id: target.leader, hopKey };
+    return this.#current.get(nameOf(peer))?.link ?? this.#dial(peer, target, agent);
+  }
+
+  /** Closes each link once its calls have ended, including those that open later. They would keep the process from exiting. */
+  workerStopped(): void {
+    this.#isStopped = true;
+    this.#stopAccepting();
+    for (const link of this.#all) link.closeWhenIdle();
+  }
+
+  #dial(peer: Peer, target: Target, agent: Agent | undefined): Link {
+    const { id, clock, owners, onMissed } = this.#options;
+    const { protocol, hostname, port } = owners.originOf(target);
+    const host = `${isIPv6(hostname) ? `[${hostname}]` : hostname}:${port}`;
+    const socket = new WebSocket(`${protocol}//${host}${PATH}`, SUBPROTOCOL, {
+      ...SOCKET_OPTIONS,
+      agent,
+      headers: {
+        [LINK_HEADER]: addressee(peer, target.address),
+        [CALLER_HEADER]: prove(peer.hopKey, id) ?? '',
+      },
+      // Masking protects proxies from scripts in browsers, and a key of zeros saves a pass over the bytes.
+      generateMask: () => {},
+    });
+    const link = this.#add(peer, { isDialed: true });
+    this.#current.set(nameOf(peer), { link, isDialed: true });
+    const timer = clock.setTimeout(() => fail('it accepts no connection'), CONNECT_MS);
+    const fail = (why: string, hasReachedOwner = false): void => {
+      clock.clearTimeout(timer);
+      socket.removeAllListeners().on('error', () => {});
+      socket.terminate();
+      for (let calls = hasReachedOwner ? 0 : link.openCalls; calls > 0; calls--) onMissed(peer.id);
+      link.fail(`cannot connect to ${target.address}: ${why}`);
+    };
+    socket.on('error', (error) => fail(messageOf(error)));
+    socket.once('unexpected-response', (_, { statusCode, headers }) =>
+      fail(`the server there answers with status ${statusCode}`, headers[REFUSED_BY_HEADER] === peer.hopKey),
+    );
+    socket.once('upgrade', ({ headers }) => {
+      if (!isTokenOf(peer.hopKey, parseProof(headers[CALLER_HEADER])?.token ?? ''))
+        fail('the server there has not proved that it is this worker');
+    });
+    socket.once('open', () => {
+      clock.clearTimeout(timer);
+      link.opened(socket.removeAllListeners());
+    });
+    link.onAbandoned = () => fail('no call waits for it', true);
+    return link;
+  }
+
+  #accept(request: IncomingMessage, socket: Duplex, head: Buffer): void {
+    const { id, owners } = this.#options;
+    const caller = callerOfUpgrade(request, socket, head);
+    const { sender = '', token = '', claim = '' } = parseProof(request.headers[CALLER_HEADER]) ?? {};
+    const peer = { id: /^"([^"]+)"$/.exec(claim)?.[1] ?? '', hopKey: sender };
+    const isProven = owners.knows(sender) && trust(sender) && isTokenOf(sender, token);
+    // The routes may not show a new worker yet. It dials again after a pause.
+    if (!isProven || request.headers['sec-websocket-protocol'] !== SUBPROTOCOL)
+      return answer(caller, 421, ANSWERS.notOwner, { [REFUSED_BY_HEADER]: ownHopKey() });
+    this.#server.handleUpgrade(request, socket, head, (accepted) => {
+      const [link, earlier] = [this.#add(peer, { isDialed: false }), this.#current.get(nameOf(peer))];
+      link.opened(accepted);
+      if (earlier?.isDialed === true && id < peer.id) return;
+      // Only the end that has dialed a link gives it up, because the other end may have dialed after losing it.
+      if (earlier?.isDialed === true) earlier.link.closeWhenIdle();
+      this.#current.set(nameOf(peer), { link, isDialed: false });
+    });
+  }
+
+  #add(peer: Peer, { isDialed }: { readonly isDialed: boolean }): Link {
+    const { clock, owners, take, onReached } = this.#options;
+    /** The resources that the other worker was found to work on. That holds on while it stops. */
+    const shared = new Set<string>();
+    const link: Link = new Link({
+      clock,
+      peer: `worker ${peer.id}`,
+      async take(call, waitMs) {
+        if (!shared.has(call.resource) && !owners.knows(peer.hopKey, [call.resource]))
+          return refusal('the owner does not know the caller as a worker of this resource');
+        shared.add(call.resource);
+        // A link that this worker has dialed says nothing about its own address.
+        if (!isDialed) onReached();
+        return take(call, waitMs);
+      },
+      onSpent: () => {
+        this.#all.delete(link);
+        if (this.#current.get(nameOf(peer))?.link === link) this.#current.delete(nameOf(peer));
+      },
+    });
+    this.#all.add(link);
+    if (this.#isStopped) link.closeWhenIdle();
+    return link;
+  }
+}
+
+/** Workers in one process, as in a test, have the same key. */
+function nameOf({ id, hopKey }: Peer): string {
+  return `${hopKey} ${id}`;
+}
+
+function addressee(peer: Peer, address: string): string {
+  return encodeURIComponent(`${nameOf(peer)} ${address}`);
+}

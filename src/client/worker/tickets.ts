@@ -1,0 +1,113 @@
+// Keeps a hand-over and a call from waiting for each other.
+//
+// A hand-over waits for the work of its shard. That work may await a call to the same shard, or to another one that is leaving too.
+// So a call that such work makes carries a ticket, and a leaving shard still takes the tickets that were drawn before it began to
+// leave. The work of a leaving shard draws no later ticket than that, and a handler none later than that of its own call.
+// A hand-over can therefore wait only for one that began earlier, and new work cannot prolong it.
+import { AsyncLocalStorage } from 'node:async_hooks';
+import type { Clock } from '../../platform/clock.ts';
+import { isInTurn } from './turns.ts';
+
+/** A leaving shard whose own call has been open for this long may be waiting for a key's turn, ms. */
+const BLOCKED_MS = 250;
+
+/** What a call carries if the work of a shard has made it. */
+export interface Ticket {
+  readonly number: number;
+  /** How many routes and handlers have led to this call, each called by the one before. */
+  readonly depth: number;
+  /** Whether any of the work that has led to this call has a key's turn. */
+  readonly hasTurn: boolean;
+}
+
+/** A request, a call or a handler that a hand-over waits for. */
+interface Work {
+  readonly shard: ShardTickets;
+  /** The ticket of the call that it answers, until it has ended. */
+  ticket: Ticket | undefined;
+  /** The work that has started it with `run`, until it has ended. */
+  outer: Work | undefined;
+}
+
+const present = new AsyncLocalStorage<Work | undefined>();
+
+/** A logical clock (Lamport 1978). Workers tell each other its value with every message, so no wall clock is involved. */
+let lastNumber = 0;
+
+export function lastTicketNumber(): number {
+  return lastNumber;
+}
+
+/** Makes all later tickets higher than those that another worker has drawn so far. */
+export function noteTicketNumber(number: number): void {
+  lastNumber = Math.max(lastNumber, number);
+}
+
+/** Returns a function that runs as part of the present work, also if an event of a socket calls it. */
+export function inPresentWork<Args extends unknown[], T>(work: (...args: Args) => T): (...args: Args) => T {
+  const store = present.getStore();
+  return (...args) => present.run(store, work, ...args);
+}
+
+/** Makes a call with the ticket of the present work, or with none outside the work of any shard. */
+export function withTicket<T>(call: (ticket: Ticket | undefined) => Promise<T>): Promise<T> {
+  let work = present.getStore();
+  if (work === undefined) return call(undefined);
+  const ticket = { number: ++lastNumber, depth: 0, hasTurn: isInTurn() };
+  const ends: (() => void)[] = [];
+  for (; work !== undefined; work = work.outer) {
+    const { number = Infinity, depth = 0, hasTurn = false } = work.ticket ?? {};
+    ticket.number = Math.min(ticket.number, number, work.shard.lastTaken);
+    ticket.depth = Math.max(ticket.depth, depth + 1);
+    ticket.hasTurn ||= hasTurn;
+    ends.push(work.shard.beginCall());
+  }
+  return call(ticket).finally(() => ends.forEach((end) => end()));
+}
+
+/** Says which calls one ownership takes while it leaves, and gives the calls of its work their tickets. */
+export class ShardTickets {
+  /** The highest number that the shard takes. It is finite only while a hand-over waits for the shard's work. */
+  lastTaken = Infinity;
+  readonly #clock: Clock;
+  /** The calls that the shard's work has open, the oldest first. */
+  readonly #open = new Set<{ readonly sinceMs: number }>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  beginLeaving(): void {
+    this.lastTaken = lastNumber;
+  }
+
+  endLeaving(): void {
+    this.lastTaken = Infinity;
+  }
+
+  /** A later ticket is taken too if its work has a turn, and the shard's own work may be waiting for that turn. */
+  takes({ number, hasTurn }: Ticket): boolean {
+    if (number <= this.lastTaken) return true;
+    const [oldest] = this.#open;
+    return hasTurn && oldest !== undefined && this.#clock.now() - oldest.sinceMs >= BLOCKED_MS;
+  }
+
+  /** Runs work of this shard. */
+  async run<T>(ticket: Ticket | undefined, work: () => T | Promise<T>): Promise<T> {
+    const own: Work = { shard: this, ticket, outer: present.getStore() };
+    try {
+      return await present.run(own, work);
+    } finally {
+      // Timers and sockets that the work has made keep its context, and must not keep its early ticket.
+      own.ticket = undefined;
+      own.outer = undefined;
+    }
+  }
+
+  /** Notes a call that the shard's work makes. Returns a function that notes its end. */
+  beginCall(): () => void {
+    const call = { sinceMs: this.#clock.now() };
+    this.#open.add(call);
+    return () => void this.#open.delete(call);
+  }
+}
