@@ -27,6 +27,7 @@ import {
   BROKER_CUTS,
   THREE_COPIES,
   STORE_TROUBLES,
+  CALL_TROUBLES,
   UNEQUAL_NODES,
   WRONG_CLOCKS,
 } from './faults/restore.ts';
@@ -36,6 +37,7 @@ import type { SimPlan } from './plan.ts';
 import { KEYS } from './scenario.ts';
 import { playOverload } from './services/overload.ts';
 import { playService } from './services/run.ts';
+import { playCalls } from './calls/run.ts';
 import { playStoreTrouble } from './stores/run.ts';
 import { playBursts } from './streams/bursts.ts';
 import { playFilling } from './streams/filling.ts';
@@ -160,6 +162,7 @@ class Run {
     if (this.#plan.faults.includes(SERVICE_TROUBLES)) return playService(world, this.#plan.seed);
     if (this.#plan.faults.includes(CONTAINMENT_COMPARED)) return compareContainment(world, this.#plan.seed);
     if (this.#plan.faults.includes(STORE_TROUBLES)) return playStoreTrouble(world, this.#plan.seed);
+    if (this.#plan.faults.includes(CALL_TROUBLES)) return playCalls(world, this.#plan.seed);
     if (this.#plan.faults.includes(WORKER_DEATHS)) return playDeaths(world, this.#plan.seed);
     if (this.#plan.faults.includes(UNEQUAL_NODES)) return playUnequalNodes(world, this.#plan.seed);
     if (this.#plan.faults.includes(SLOW_LAYOUTS)) return playSlowLayouts(world, this.#plan.seed);

@@ -41,6 +41,8 @@ export const LATE_ORDERS = 'lateOrders';
 export const CRASH_LOOP = 'brokerCrashLoop';
 /** A service on `stateByKey` whose store refuses, hangs or is slow (`sim/stores/`). */
 export const STORE_TROUBLES = 'storeTroubles';
+/** A service whose keys call each other, under moves and faults (`sim/calls/`). */
+export const CALL_TROUBLES = 'callTroubles';
 const OWN_RUNS = [
   OPERATOR_MISTAKES,
   SERVICE_TROUBLES,
@@ -60,6 +62,7 @@ const OWN_RUNS = [
   LATE_ORDERS,
   CRASH_LOOP,
   STORE_TROUBLES,
+  CALL_TROUBLES,
 ];
 /** How long the nodes stay down for a restore, in ms. By then the founder's directory is written. */
 const DOWN_MS = 1_000;

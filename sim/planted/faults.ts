@@ -1294,4 +1294,46 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
       },
     ],
   },
+  {
+    name: 'call-sent-again',
+    fault: 'a call is sent again after its connection has broken',
+    target: 'server',
+    seeds: 40,
+    only: 'callTroubles',
+    edits: [
+      {
+        file: 'src/client/calls/link.ts',
+        find: 'if (hasAnsweredAll) open.isSent = false;',
+        replace: 'open.isSent = false;',
+      },
+    ],
+  },
+  {
+    name: 'hand-over-awaits-call',
+    fault: 'a leaving shard refuses the calls that its own work waits for',
+    target: 'server',
+    seeds: 30,
+    only: 'callTroubles',
+    edits: [
+      {
+        file: 'src/client/worker/tickets.ts',
+        find: 'if (number <= this.lastTaken) return true;',
+        replace: '',
+      },
+    ],
+  },
+  {
+    name: 'hand-over-awaits-turn',
+    fault: 'a leaving shard refuses a call that has the turn for which its own work waits',
+    target: 'server',
+    seeds: 100,
+    only: 'callTroubles',
+    edits: [
+      {
+        file: 'src/client/worker/tickets.ts',
+        find: 'return hasTurn && oldest',
+        replace: 'return false && hasTurn && oldest',
+      },
+    ],
+  },
 ];

@@ -3,20 +3,21 @@ import { Agent, type Server } from 'node:http';
 import { Duplex } from 'node:stream';
 import type { SimWorld } from '../world/world.ts';
 
-const LATENCY_MS = 1;
+export const LATENCY_MS = 1;
 
 /**
  * One end of a simulated connection. It has only the few members of a socket that `node:http` and a worker
  * use.
  */
-class SimSocket extends Duplex {
+export class SimSocket extends Duplex {
   peer: SimSocket | null = null;
   bytesWritten = 0;
-  readonly #world: SimWorld;
+  readonly #carry: (arrive: () => void) => void;
 
-  constructor(world: SimWorld) {
+  /** @param carry Calls back when bytes that are sent now arrive. */
+  constructor(carry: (arrive: () => void) => void) {
     super();
-    this.#world = world;
+    this.#carry = carry;
   }
 
   override _read(): void {}
@@ -38,7 +39,7 @@ class SimSocket extends Duplex {
   }
 
   #send(chunk: Buffer | null): void {
-    this.#world.schedule(LATENCY_MS, 'http', () => this.peer?.push(chunk));
+    this.#carry(() => this.peer?.push(chunk));
   }
 }
 
@@ -50,8 +51,9 @@ export class HttpNetwork {
   readonly agent = new Agent();
 
   constructor(world: SimWorld) {
+    const carry = (arrive: () => void): void => void world.schedule(LATENCY_MS, 'http', arrive);
     this.agent.createConnection = ({ host }) => {
-      const [near, far] = [new SimSocket(world), new SimSocket(world)];
+      const [near, far] = [new SimSocket(carry), new SimSocket(carry)];
       [near.peer, far.peer] = [far, near];
       this.servers.get(host ?? '')?.emit('connection', far);
       return near;

@@ -51,3 +51,9 @@ it.each(seeds(40))('a service loses no change whatever its store does, in seed %
   expect(result.failure).toBeNull();
   expect(result.virtualMs).toBeGreaterThan(60_000);
 });
+
+it.each(seeds(60))('calls by key keep their promises under moves and faults, in seed %i', async (seed) => {
+  const result = await runPlan(drawPlan(seed, { brokers: true, only: ['callTroubles'] }), SERVER_TARGET);
+  expect(result.failure).toBeNull();
+  expect(result.virtualMs).toBeGreaterThan(10_000);
+});
