@@ -14,6 +14,7 @@ import { mkdtempSync, rmSync, chmodSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { measureCalls } from '../support/service/calls.ts';
 import { measureDocuments } from '../support/service/documents.ts';
 import { missingForEffect, TUNED } from '../support/service/effect.ts';
 import { measureForwarding } from '../support/service/forwarding.ts';
@@ -198,4 +199,5 @@ if (options.scenes.length > 0) {
   printTable();
 }
 if (scenes.includes('forward')) console.log(['', ...(await measureForwarding())].join('\n'));
-if (scenes.includes('documents')) console.log(['', ...(await measureDocuments())].join('\n'));
+if (scenes.includes('documents'))
+  console.log(['', ...(await measureDocuments()), '', ...(await measureCalls())].join('\n'));

@@ -1,129 +1,32 @@
-/**
- * The store on PostgreSQL, beside two stateless services: one locks the row for each change, and one needs a single `UPDATE`.
- * Each server is a process of this file, and so is the proxy that delays the database.
- */
-import { fork, type ChildProcess } from 'node:child_process';
+/** The store on PostgreSQL behind `serve`, beside the two stateless services. */
 import { once } from 'node:events';
-import { Agent, createServer, request as httpRequest, type IncomingMessage, type Server } from 'node:http';
-import { connect, createServer as createProxy, type AddressInfo, type Server as NetServer } from 'node:net';
-import { joinCluster } from 'evenkeel/client';
-import { createTables, postgresStore, type Pool } from 'evenkeel/postgres';
-import pg from 'pg';
-import { Cluster, rpc, until } from '../../../tests/support/processes/cluster.ts';
+import { Agent } from 'node:http';
+import type pg from 'pg';
+import { Cluster } from '../../../tests/support/processes/cluster.ts';
 import { Postgres } from '../../../tests/support/processes/postgres.ts';
 import { median } from '../load.ts';
+import {
+  ask,
+  fillTables,
+  LARGE_KEY,
+  poolAt,
+  start,
+  untilBalanced,
+  type Role,
+  type Started,
+  type Way,
+} from './document-servers.ts';
 
 const ROUNDS = 3;
 const ROUND_MS = 1_000;
 const IN_FLIGHT = 64;
-/** The delay of the proxy in each direction, ms. */
-const DELAY_MS = 1;
-const SHARDS = 256;
 const KEYS = 1_000;
 /** A round on keys that are not loaded yet ends after this many requests. */
 const COLD_KEYS = 3_000;
 const STORED_ALARMS = 1_000_000;
 const TIMED_ALARMS = 9;
 /** The rush on one large document: its key, its callers, and its seats, which make it about 260 kB. */
-const RUSH = { key: -1, callers: 800, seats: 6_000 };
-const EMPTY = { count: 0, note: 'x'.repeat(200) };
-
-type Counter = typeof EMPTY;
-type Answer = (request: IncomingMessage, key: string) => Promise<unknown>;
-type Role = 'store' | 'transaction' | 'update';
-type Way = 'near' | 'delayed';
-type Started = { readonly child: ChildProcess; readonly port: number };
-
-const poolAt = (port: number): pg.Pool =>
-  new pg.Pool({ host: '127.0.0.1', port, user: 'postgres', idleTimeoutMillis: 0 });
-
-function stateless(currentPool: () => pg.Pool, role: Role): Answer {
-  return async ({ method }, key) => {
-    const pool = currentPool();
-    const select = 'SELECT data FROM plain WHERE key = $1';
-    if (method === 'GET') return (await pool.query<{ data: Counter }>(select, [key])).rows[0]?.data;
-    const update = `UPDATE plain SET data = jsonb_set(data, '{count}', to_jsonb((data->>'count')::int + 1)) WHERE key = $1 RETURNING data`;
-    if (role === 'update') return (await pool.query<{ data: Counter }>(update, [key])).rows[0]?.data;
-    const client = await pool.connect();
-    try {
-      await client.query('BEGIN');
-      const [{ data }] = (await client.query(`${select} FOR UPDATE`, [key])).rows as [{ data: Counter }];
-      data.count++;
-      await client.query('UPDATE plain SET data = $2 WHERE key = $1', [key, data]);
-      await client.query('COMMIT');
-      return data;
-    } finally {
-      client.release();
-    }
-  };
-}
-
-async function sharded(pool: Pool, server: Server, id: string, endpoints: string): Promise<Answer> {
-  const { port } = server.address() as AddressInfo;
-  const worker = await joinCluster({
-    ...{ id, endpoints, address: `127.0.0.1:${port}`, resources: { counters: { shards: SHARDS } } },
-    ...postgresStore(pool, { empty: () => EMPTY, onAlarm: (_, { key }) => process.send?.(key) }),
-  });
-  worker.serve(server, { resource: 'counters', key: ({ url }) => url.slice(1) });
-  return (request, key) => {
-    const { state } = worker.shardFor(request);
-    return request.method === 'GET'
-      ? state.read(key)
-      : state.change(key, (data) =>
-          key === String(RUSH.key) ? ++data.count : { ...data, count: ++data.count },
-        );
-  };
-}
-
-function delayingProxy(port: number): NetServer {
-  return createProxy({ noDelay: true }, (near) => {
-    const far = connect({ host: '127.0.0.1', port, noDelay: true });
-    for (const [from, to] of [
-      [near, far],
-      [far, near],
-    ] as const) {
-      from.on('data', (chunk) => setTimeout(() => to.write(chunk), DELAY_MS));
-      from.on('error', () => {}).on('close', () => to.destroy());
-    }
-  });
-}
-
-async function serve([role = '', near = '', delayed = '', id = '', endpoints = '']: string[]): Promise<void> {
-  const server = (role === 'proxy' ? delayingProxy(Number(near)) : createServer()).listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  let pool = poolAt(Number(near));
-  process.on('message', (way: Way) => {
-    pool.end().catch(console.error);
-    pool = poolAt(Number(way === 'near' ? near : delayed));
-  });
-  const answer =
-    role === 'store'
-      ? await sharded({ query: (sql, values) => pool.query(sql, values) }, server as Server, id, endpoints)
-      : stateless(() => pool, role as Role);
-  (server as Server).on('request', (request, response) => {
-    answer(request, request.url?.slice(1) ?? '').then(
-      (data) => response.end(JSON.stringify(data)),
-      (error: unknown) => response.writeHead(500).end(String(error)),
-    );
-  });
-  process.on('disconnect', () => process.exit()).send?.((server.address() as AddressInfo).port);
-}
-
-async function start(...args: string[]): Promise<Started> {
-  const child = fork(import.meta.filename, args);
-  const [port] = (await once(child, 'message')) as [number];
-  return { child, port };
-}
-
-function ask(port: number, agent: Agent, method: string, key: number): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const call = httpRequest({ host: '127.0.0.1', port, agent, method, path: `/${key}` }, (answer) => {
-      if (answer.statusCode !== 200) reject(new Error(`status ${answer.statusCode}`));
-      answer.resume().on('end', resolve);
-    });
-    call.on('error', reject).end();
-  });
-}
+const RUSH = { key: LARGE_KEY, callers: 800, seats: 6_000 };
 
 interface Load {
   readonly name: string;
@@ -192,7 +95,7 @@ async function compare(
 /** Returns the longest time from an alarm's due time until it fires, ms. */
 async function timeAlarms(pool: pg.Pool, workers: readonly Started[]): Promise<number> {
   const insert = `INSERT INTO evenkeel_documents (resource, key, data, alarm_at)
-    SELECT 'counters', $1 || n, '{}', now() + $2::interval FROM generate_series(1, $3) n`;
+    SELECT 'store', $1 || n, '{}', now() + $2::interval FROM generate_series(1, $3) n`;
   await pool.query(insert, ['later-', '1 day', STORED_ALARMS]);
   let longestMs = 0;
   for (let n = 0; n < TIMED_ALARMS; n++) {
@@ -209,7 +112,7 @@ async function timeAlarms(pool: pg.Pool, workers: readonly Started[]): Promise<n
 async function timeRush(pool: pg.Pool, { port }: Started): Promise<string> {
   const seats = Array.from({ length: RUSH.seats }, (_, n) => ({ seat: `seat-${n}`, price: 25, buyer: null }));
   const document = JSON.stringify({ count: 0, seats });
-  const insert = `INSERT INTO evenkeel_documents (resource, key, data) VALUES ('counters', $1, $2)`;
+  const insert = `INSERT INTO evenkeel_documents (resource, key, data) VALUES ('store', $1, $2)`;
   await pool.query(insert, [RUSH.key, document]);
   const agent = new Agent({ keepAlive: true, maxFreeSockets: RUSH.callers });
   const other = new Agent({ keepAlive: true });
@@ -235,13 +138,6 @@ async function timeRush(pool: pg.Pool, { port }: Started): Promise<string> {
   );
 }
 
-async function untilBalanced(cluster: Cluster, workers: number): Promise<void> {
-  await until('balanced workers', async () => {
-    const { items } = await rpc<{ items: { leaders: number }[] }>(cluster.address(0), 'broker.list');
-    return items.filter(({ leaders }) => leaders === SHARDS / workers).length === workers;
-  });
-}
-
 /** Returns the lines of a table. */
 export async function measureDocuments(): Promise<string[]> {
   const [cluster, postgres] = [await Cluster.start({ nodes: 1 }), await Postgres.create()];
@@ -252,15 +148,7 @@ export async function measureDocuments(): Promise<string[]> {
   let coldRounds = 0;
   let rush = '';
   try {
-    await createTables(pool);
-    await pool.query('CREATE TABLE plain (key text PRIMARY KEY, data jsonb)');
-    const rows = 'n, $1 FROM generate_series(0, $2) n';
-    await pool.query(`INSERT INTO plain SELECT ${rows}`, [EMPTY, STORED_KEYS]);
-    await pool.query(`INSERT INTO evenkeel_documents (resource, key, data) SELECT 'counters', ${rows}`, [
-      EMPTY,
-      STORED_KEYS,
-    ]);
-    await pool.query('VACUUM ANALYZE');
+    await fillTables(pool, STORED_KEYS);
     const lines = [
       '| requests a second | database | processes | `postgresStore` | transaction (ratio) | one `UPDATE` (ratio) |',
       '| --- | --- | ---: | ---: | ---: | ---: |',
@@ -270,7 +158,7 @@ export async function measureDocuments(): Promise<string[]> {
         services[at]?.push(
           await start(role, String(postgres.port), String(proxy.port), id, cluster.endpoints),
         );
-      await untilBalanced(cluster, own.length);
+      await untilBalanced(cluster, 'store', own.length);
       for (const way of WAYS)
         lines.push(...(await compare(services, way, () => KEYS + COLD_KEYS * coldRounds++)));
       if (own.length === 1) rush = await timeRush(pool, own[0]!);
@@ -288,5 +176,3 @@ export async function measureDocuments(): Promise<string[]> {
     await Promise.all([cluster.stop(), postgres.remove()]);
   }
 }
-
-if (process.argv[1] === import.meta.filename) await serve(process.argv.slice(2));

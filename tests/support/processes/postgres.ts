@@ -75,12 +75,19 @@ export class Postgres {
     if (this.#server?.kill('SIGQUIT') === true) await once(this.#server, 'exit');
   }
 
+  /** Returns the server's main process, and then its children. */
+  pids(): number[] {
+    const pid = this.#server?.pid;
+    if (pid === undefined) return [];
+    return [pid, ...readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').trim().split(' ').map(Number)];
+  }
+
   /** Stops all processes of the server for a while, as a stalled disk or a failover does. Its connections stay open. */
   async pause(ms: number): Promise<void> {
     const pid = this.#server?.pid;
     if (pid === undefined) return;
     process.kill(pid, 'SIGSTOP');
-    const children = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').trim().split(' ').map(Number);
+    const [, ...children] = this.pids();
     for (const child of children) process.kill(child, 'SIGSTOP');
     await sleep(ms);
     for (const each of [...children, pid]) process.kill(each, 'SIGCONT');
