@@ -16,7 +16,7 @@ const AIM = 0.8;
  * Limits the restarts: they try the hottest `shards`, each with a few other `leaders`, until the layout has
  * used `steps`.
  */
-const RESTARTS = { shards: 12, leaders: 3, steps: 150_000 };
+const RESTARTS = { shards: 12, leaders: 3, steps: 500_000 };
 
 /** The leaders that a restart chooses for some shards before its search begins. */
 type Fixed = ReadonlyMap<number, number>;

@@ -122,6 +122,12 @@ it('with two copies, leaderships go round a ring of any length', () => {
   expect([loads[0], moves]).toEqual([101, 20]);
 });
 
+it('restarts save a fifth of the hand-overs where each broker leads one shard of each stream', () => {
+  const level = levelCluster({ brokers: 30, streams: 40, shards: 30 }, ON);
+  // The first search and the first few restarts need over 300.
+  expect(levelled(skewed(level, 'load', { skew: 0.8, seed: 0 })).moves).toBeLessThanOrEqual(250);
+});
+
 /** Every choice of leaders among the copies that is level by count, with its loads and its hand-overs. */
 function* choices(
   file: ClusterFile,
