@@ -14,8 +14,10 @@ import type {
 import { textOf } from '../../platform/thrown.ts';
 
 const REGISTRY = Symbol.for('opentelemetry.js.api.1');
+/* oxlint-disable typescript/no-unsafe-enum-assignment -- The enums themselves would bring the API into the bundle. */
 const KINDS: Record<'server' | 'client', SpanKind> = { server: 1, client: 2 };
 const FAILED: SpanStatusCode = 2;
+/* oxlint-enable typescript/no-unsafe-enum-assignment */
 
 export type TraceHeaders = Record<string, string>;
 
