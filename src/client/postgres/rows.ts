@@ -223,6 +223,7 @@ export class Rows {
         stored[Number(row.place)] = row;
       if (stored.length === 0) await this.#hasMetRule();
     } catch (error) {
+      this.#options.groupCommit.suspendFunction();
       // After any other error the database may be gone, and a statement for each key would only make its callers wait longer.
       if (!isRefusal(error) && !isCollision(error)) throw error;
     }

@@ -5,7 +5,7 @@
 // has chosen. A missing row has no version. So a write to one needs the shard's token, which each ownership replaces before it first makes such a write.
 // Without that, a late insert could bring back a document that has been deleted since.
 import { reachedSql } from './one-table.ts';
-import { tableNames } from './tables.ts';
+import { tableNames } from './table-names.ts';
 
 // PostgreSQL parses and plans each statement every time. A number in quotes takes the type that is needed, which spares it a search for casts.
 const secondsOf = (time: string): string => `date_part('epoch', ${time})`;

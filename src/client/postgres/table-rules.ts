@@ -33,7 +33,7 @@ export function noRulesSql(documents: string, { signature, kind }: Findings): st
  * A publication of a whole schema or database has none, and neither has a slot. The rows are sorted, because their order
  * would otherwise change with the plan.
  */
-function signatureSql(documents: string): string {
+export function signatureSql(documents: string): string {
   const oid = `'${documents}'::regclass::oid`;
   return `hashtextextended(concat(row_security_active(${oid}),
     ARRAY(SELECT objid FROM pg_depend WHERE refclassid = 'pg_class'::regclass::oid AND refobjid = ${oid} ORDER BY objid),

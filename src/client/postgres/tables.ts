@@ -4,6 +4,8 @@ import { fieldOf } from '../../platform/thrown.ts';
 import { checkOptions, type Rules } from '../connecting/option-checks.ts';
 import { OneTable, reachedSql } from './one-table.ts';
 import { reportsFor, type Reports } from './reports.ts';
+import { tableNames } from './table-names.ts';
+import { updateFunctionFor } from './update-function.ts';
 
 /** What the store needs of a `Pool` of the package `pg`. */
 export interface Pool {
@@ -32,11 +34,6 @@ const MISSING: ReadonlySet<unknown> = new Set(['42P01', '3F000']);
 /** The SQL that makes the store's tables, for a program with migrations of its own. It needs PostgreSQL 13. */
 export const TABLES_SQL: string = tablesSql(undefined);
 
-export function tableNames(schema: string | undefined): { documents: string; fences: string } {
-  const prefix = schema === undefined ? '' : `"${schema}".`;
-  return { documents: `${prefix}evenkeel_documents`, fences: `${prefix}evenkeel_fences` };
-}
-
 function tablesSql(schema: string | undefined): string {
   const { documents, fences } = tableNames(schema);
   return `CREATE TABLE IF NOT EXISTS ${documents} (
@@ -61,6 +58,7 @@ COMMENT ON TABLE ${documents} IS 'evenkeel format ${FORMAT}';
 
 /**
  * Makes the store's tables, unless they exist. Every worker may call it at its start.
+ * If the role owns the tables, it also makes a function that lets PostgreSQL keep the plan of a shared update.
  *
  * @param options With `schema`, it makes that schema too if it is missing.
  * @throws the driver's error; `newer_format` if a later release has made the tables; `invalid_argument` if they are in
@@ -84,6 +82,7 @@ export async function createTables(pool: Pool, options: TableOptions = {}): Prom
     IF to_regclass('${documents}') IS NULL OR to_regclass('${fences}') IS NULL THEN ${tablesSql(schema)} END IF;
   END $$`);
   await checkTables(pool, { schema, reports: reportsFor(pool), oneTable: new OneTable(), through: pool });
+  await pool.query(updateFunctionFor(schema).create);
 }
 
 interface Inspection {

@@ -5,7 +5,7 @@ import * as client from '../../../src/client/index.ts';
 import * as postgres from '../../../src/client/postgres/index.ts';
 import { startTestCluster } from '../../../src/testing/index.ts';
 import { until } from '../../support/processes/cluster.ts';
-import { usePostgres, type Cart } from '../../support/worlds/postgres-service.ts';
+import { callsFunction, usePostgres, type Cart } from '../../support/worlds/postgres-service.ts';
 import { earlier, PREVIOUS } from './upgrade.ts';
 
 const release = earlier(PREVIOUS);
@@ -20,7 +20,7 @@ async function startCluster() {
 }
 
 /** Starts a worker with the SDK and the store of one release. */
-async function join(age: 'old' | 'new', pool: pg.Pool, endpoints: readonly string[]) {
+async function join(age: 'old' | 'new', pool: postgres.Pool, endpoints: readonly string[]) {
   const sdk = age === 'new' ? client : await release.import<typeof client>('src/client/index.js');
   const store =
     age === 'new' ? postgres : await release.import<typeof postgres>('src/client/postgres/index.js');
@@ -58,8 +58,15 @@ describe.skipIf(release.isMissing)(`the stores of ${release.title} and of this r
     ['new', 'old'],
   ] as const)('keep the documents and alarms of each other in turn (%s, %s)', async (ages, context) => {
     const { pool } = await database(context);
-    const first = await join(ages[0], pool, (await startCluster()).endpoints);
-    const second = await join(ages[1], pool, (await startCluster()).endpoints);
+    const callers = new Set<string>();
+    const poolOf = (age: string): postgres.Pool => ({
+      query(sql, values) {
+        if (values !== undefined && callsFunction(sql)) callers.add(age);
+        return pool.query(sql, values);
+      },
+    });
+    const first = await join(ages[0], poolOf(ages[0]), (await startCluster()).endpoints);
+    const second = await join(ages[1], poolOf(ages[1]), (await startCluster()).endpoints);
     await until('the shards', async () =>
       [first, second].every(({ worker }) => worker.shards().length === 4),
     );
@@ -72,6 +79,8 @@ describe.skipIf(release.isMissing)(`the stores of ${release.title} and of this r
       await Promise.all(added.map((item) => onAllKeys(writer, (cart) => cart.items.push(item))));
       items.push(...added);
     }
+    // Only the new release calls the function, which it has added to the tables of either release.
+    expect(callers).toEqual(new Set(['new']));
     await onAllKeys(first, (_, change) => change.setAlarm(LATER));
     expect(await onAllKeys(second, (_, change) => change.alarm)).toEqual(KEYS.map(() => LATER));
     await onAllKeys(second, (_, change) => change.setAlarm(0));

@@ -8,7 +8,13 @@ import {
 } from '../../../src/client/postgres/index.ts';
 import { createSystemClock } from '../../../src/platform/clock.ts';
 import { until } from '../../support/processes/cluster.ts';
-import { gate, startCarts, usePostgres, type Cart } from '../../support/worlds/postgres-service.ts';
+import {
+  callsFunction,
+  gate,
+  startCarts,
+  usePostgres,
+  type Cart,
+} from '../../support/worlds/postgres-service.ts';
 
 const database = usePostgres();
 const range = (count: number) => [...Array(count).keys()];
@@ -197,7 +203,10 @@ describe('different keys', () => {
     const blocks: number[] = [];
     carts.intercept = async (sql, send, items) => {
       const client = await pool.connect();
+      // The first call of a function also reads the catalogs, to make its plan.
       await client.query('BEGIN');
+      await client.query(sql, ['carts', items]);
+      await client.query('ROLLBACK; BEGIN');
       const { rows } = await client.query(`EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) ${sql}`, ['carts', items]);
       await client.query('ROLLBACK').finally(() => client.release());
       const { Plan: plan } = rows[0]['QUERY PLAN'][0];
@@ -259,7 +268,7 @@ describe('a table with a rule of the program', () => {
     let writes = 0;
     carts.intercept = async (sql, send) => {
       const result = await send();
-      if (sql.startsWith('UPDATE')) writes += result.rows.length;
+      if (sql.startsWith('UPDATE') || callsFunction(sql)) writes += result.rows.length;
       return result;
     };
     await Promise.all(range(10).map((n) => carts.add('k', n)));

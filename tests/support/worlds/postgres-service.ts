@@ -38,6 +38,9 @@ export function usePostgres(settings: readonly string[] = []) {
   };
 }
 
+/** Whether a statement is a shared update through the store's function. */
+export const callsFunction = (sql: string): boolean => sql.includes('evenkeel_documents_update_');
+
 export function gate() {
   let open = () => {};
   const opened = new Promise<void>((resolve) => (open = resolve));
@@ -98,7 +101,7 @@ export async function startCarts(
     loseNextWrite() {
       let late: Send;
       service.intercept = (sql, send) => {
-        if (sql.startsWith('SELECT')) return send();
+        if (sql.startsWith('SELECT') && !callsFunction(sql)) return send();
         [late, service.intercept] = [send, (_, next) => next()];
         throw new Error('Query read timeout');
       };
