@@ -8,8 +8,6 @@ import { inSchema, tableNames } from './table-names.ts';
 import { signatureSql } from './table-rules.ts';
 
 const PARAMETERS = '(text, text, bigint)';
-/** Up to this size, any plan is fast enough. */
-const SMALL_TABLE_BYTES = 64 * 1_024;
 
 export interface UpdateFunction {
   /** Makes the function if it is missing and the role may act as the table's owner. It ignores a refusal. */
@@ -29,26 +27,35 @@ export function updateFunctionFor(schema: string | undefined): UpdateFunction {
   const name = inSchema(schema, `evenkeel_documents_update_${hash}`);
   const owner = `(SELECT relowner FROM pg_class WHERE oid = '${documents}'::regclass)`;
   // The function runs with its caller's privileges. Only the table's owner is trusted with that, as it is with triggers.
-  const find = `SELECT 'found' FROM pg_proc WHERE oid = to_regprocedure('${name}${PARAMETERS}')
+  const trusted = `SELECT 'found' FROM pg_proc WHERE oid = to_regprocedure('${name}${PARAMETERS}')
     AND proowner = ${owner} AND has_function_privilege(oid, 'EXECUTE')`;
   return {
     // If two workers make it at once, the second is refused.
     create: `DO $$ BEGIN
-      IF pg_has_role(${owner}, 'USAGE') AND NOT EXISTS (${find}) THEN
+      IF pg_has_role(${owner}, 'USAGE') AND NOT EXISTS (${trusted}) THEN
         CREATE OR REPLACE FUNCTION ${name}${definition};
         EXECUTE 'ALTER FUNCTION ${name}${PARAMETERS} OWNER TO ' || ${owner}::regrole;
       END IF;
     EXCEPTION WHEN OTHERS THEN NULL;
     END $$`,
-    find,
+    find: `${trusted} AND NOT EXISTS (${rivalIndexSql(documents)})`,
     call: (signature) => `SELECT * FROM ${name}($1::text, $2::text, '${BigInt(signature)}'::bigint)`,
   };
 }
 
 /**
- * PostgreSQL keeps a plan while the table grows, and in an empty table any scan looks cheap. So the settings rule out a scan of the
- * whole table, and the two equal branches give a large table a plan of its own, which does not take an index of the program for
- * the primary key. A catalog without an index must still be scanned, and the penalty for that would start the compiler `jit`.
+ * Finds an index of the program that has a column of the primary key. While the table is small, a plan may take that index, and
+ * later read a whole resource for each row. A plan for any resource and key cannot take a partial index.
+ */
+function rivalIndexSql(documents: string): string {
+  return `SELECT FROM pg_index AS own JOIN pg_index AS other USING (indrelid)
+    WHERE indrelid = '${documents}'::regclass AND own.indisprimary AND NOT other.indisprimary
+      AND other.indpred IS NULL AND other.indkey::int2[] && own.indkey::int2[]`;
+}
+
+/**
+ * PostgreSQL keeps a plan while the table grows, so the settings rule out a scan of the whole table, which looks cheap while that
+ * is empty. A catalog without an index must still be scanned, and the penalty for that would start the compiler `jit`.
  */
 function definitionOf(schema: string | undefined): string {
   const { documents } = tableNames(schema);
@@ -56,9 +63,5 @@ function definitionOf(schema: string | undefined): string {
   return `${PARAMETERS} RETURNS TABLE (place text, version text, "json" text, alarm text) LANGUAGE plpgsql
     SET plan_cache_mode = force_generic_plan SET enable_seqscan = off SET jit = off AS $body$
     #variable_conflict use_column
-    BEGIN
-      IF pg_relation_size('${documents}') <= ${SMALL_TABLE_BYTES} THEN RETURN QUERY ${updateMany};
-      ELSE RETURN QUERY ${updateMany};
-      END IF;
-    END $body$`;
+    BEGIN RETURN QUERY ${updateMany}; END $body$`;
 }

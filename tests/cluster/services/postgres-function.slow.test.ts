@@ -61,10 +61,8 @@ async function startFilled(pool: pg.Pool, schema?: string) {
 }
 
 /** The store has one connection, so each of its calls meets the plan of the call before. */
-async function startPlanned(context: TestContext, sql = 'SELECT') {
+async function startPlanned(context: TestContext) {
   const { pool } = await database(context);
-  await createTables(pool);
-  await pool.query(sql);
   const own = poolWith(pool, { max: 1, idleTimeoutMillis: 0 });
   const started = await startFilled(own);
   expect(await addToAll(started.carts)).toEqual(BY_FUNCTION);
@@ -103,29 +101,35 @@ describe('a kept plan', () => {
     expect((await pool.query('SELECT FROM audit')).rowCount).toBe(5 * KEYS.length);
   });
 
-  it.for(['SELECT', `CREATE INDEX ON evenkeel_documents (resource, (data->>'mail'))`])(
-    'reads few blocks after a table that was empty has grown: %s',
-    async (sql, context) => {
-      const { carts, pool, own } = await startPlanned(context, sql);
-      await pool.query('VACUUM evenkeel_documents');
-      await addToAll(carts);
+  it.for([
+    { index: `((data->>'mail'))`, isCalled: true },
+    { index: `(resource, (data->>'mail')) WHERE resource = 'carts'`, isCalled: true },
+    { index: `(resource, (data->>'mail'))`, isCalled: false },
+  ])('reads few blocks after an empty table has grown, or is not used: $index', async (each, context) => {
+    const { carts, pool, own } = await startPlanned(context);
+    await pool.query(`CREATE INDEX ON evenkeel_documents ${each.index}`);
+    await pool.query('VACUUM evenkeel_documents');
+    for (const rows of [0, 0, 1_000, 100_000]) {
       await pool.query(`INSERT INTO evenkeel_documents (resource, key, data)
-        SELECT 'carts', n, '{"items":[]}' FROM generate_series(1, 100000) n`);
+        SELECT 'carts', n, '{"items":[]}' FROM generate_series(1, ${rows}) n ON CONFLICT DO NOTHING`);
       await addToAll(carts);
-      const blocks: number[] = [];
-      carts.intercept = async (sent, send, items) => {
-        await own.query('BEGIN');
-        const { rows } = await own.query(`EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) ${sent}`, ['carts', items]);
-        await own.query('ROLLBACK');
-        const { Plan: plan } = rows[0]['QUERY PLAN'][0];
-        if (callsFunction(sent)) blocks.push(plan['Shared Hit Blocks'] + plan['Shared Read Blocks']);
-        return send();
-      };
-      await Promise.all(KEYS.map((key) => carts.add(key, 1)));
-      expect(blocks).toHaveLength(1);
-      expect(blocks[0]).toBeLessThan(300);
-    },
-  );
+    }
+    const seen: { isCalled: boolean; blocks: number }[] = [];
+    carts.intercept = async (sql, send, items) => {
+      await own.query('BEGIN');
+      const { rows } = await own.query(`EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) ${sql}`, ['carts', items]);
+      await own.query('ROLLBACK');
+      const { Plan: plan } = rows[0]['QUERY PLAN'][0];
+      seen.push({
+        isCalled: callsFunction(sql),
+        blocks: plan['Shared Hit Blocks'] + plan['Shared Read Blocks'],
+      });
+      return send();
+    };
+    await Promise.all(KEYS.map((key) => carts.add(key, 1)));
+    expect(seen).toMatchObject([{ isCalled: each.isCalled }]);
+    expect(seen[0]!.blocks).toBeLessThan(300);
+  });
 
   it('follows a table that is made again', async (context) => {
     const { carts, pool } = await startPlanned(context);
