@@ -1326,13 +1326,13 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     name: 'hand-over-awaits-turn',
     fault: 'a leaving shard refuses a call that has the turn for which its own work waits',
     target: 'server',
-    seeds: 100,
+    seeds: 200,
     only: 'callTroubles',
     edits: [
       {
         file: 'src/client/worker/tickets.ts',
-        find: 'return hasTurn && oldest',
-        replace: 'return false && hasTurn && oldest',
+        find: 'nowMs < this.#turnsPassUntilMs',
+        replace: 'nowMs < 0',
       },
     ],
   },

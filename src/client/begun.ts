@@ -30,7 +30,7 @@ export function tooLate(): EvenkeelError {
   return new EvenkeelError('outcome_unknown', message, { outcome: 'unknown', reason: 'shard_left' });
 }
 
-function outcomeUnknown(cause: unknown): EvenkeelError {
+export function outcomeUnknown(cause: unknown): EvenkeelError {
   const message = `the work had begun when it failed: ${describeThrown(cause)}`;
   return Object.assign(new EvenkeelError('outcome_unknown', message, { outcome: 'unknown' }), { cause });
 }

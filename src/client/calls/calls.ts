@@ -1,7 +1,7 @@
 import type { EventEmitter } from 'node:events';
 import type { Agent } from 'node:http';
 import { EvenkeelError } from '../../errors.ts';
-import { describeThrown, fieldOf } from '../../platform/thrown.ts';
+import { describeThrown } from '../../platform/thrown.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import { deadlineFor } from '../../protocol/index.ts';
 import { mayHaveBegun } from '../begun.ts';
@@ -18,6 +18,7 @@ import { Links } from './links.ts';
 import {
   decodeError,
   decodeValue,
+  deniesBeginning,
   encodeValue,
   errorReply,
   noHandler,
@@ -37,6 +38,8 @@ interface Journey<Name> {
   readonly call: Call;
   readonly options: CallOptions;
   readonly endMs: number;
+  /** Whether the handler may have begun in an attempt that has failed. */
+  mayHaveBegun: boolean;
 }
 
 /** The caller's end of the calls of a worker with `onCall`. */
@@ -94,7 +97,7 @@ export class Calls<Name extends string, State> {
       withTicket(async (ticket) => {
         if (ticket !== undefined && ticket.depth >= CALL_LIMITS.depth) throw tooDeep();
         const call = { resource: table.key, key, json, ordered, maxQueued, ticket, trace: traceHeaders() };
-        return this.#send({ resource, call, options, endMs });
+        return this.#send({ resource, call, options, endMs, mayHaveBegun: false });
       });
     try {
       return await inSpan({ kind: 'client', resource }, send);
@@ -104,47 +107,47 @@ export class Calls<Name extends string, State> {
   }
 
   async #send(journey: Journey<Name>): Promise<unknown> {
-    const { resource, call, options, endMs } = journey;
-    const { connecting, monitor } = this.#session;
-    let isUncertain = false;
-    const attempt = async (target: Target | null): Promise<Reply> => {
-      try {
-        const reply = await this.#attempt(journey, target);
-        if (reply[0] === 'elsewhere') throw decodeError(reply[1]);
-        return reply;
-      } catch (error) {
-        isUncertain ||= mayHaveBegun(error);
-        throw error;
-      }
-    };
-    const findOwner = (): Promise<Reply> => {
-      const { idempotent } = options;
-      const timeoutMs = Math.ceil(endMs - connecting.clock.now());
-      monitor.requestForwarded();
-      const orLeaving = call.ticket !== undefined;
-      return this.#owners.send(
-        { resource: call.resource, key: call.key, timeoutMs, idempotent, orLeaving },
-        attempt,
-      );
-    };
-    // A key of this worker needs no routes, which it may lack while the nodes are unreachable.
-    const replied =
-      this.#session.owns(resource, call.key) === null
-        ? findOwner()
-        : attempt(null).catch((error: unknown) =>
-            isUncertain && options.idempotent !== true ? Promise.reject(error) : findOwner(),
-          );
-    const [kind, json] = await replied.catch((error: unknown) => {
-      monitor.requestGivenUp();
-      throw givenUp(error, isUncertain);
+    const [kind, json] = await this.#findOwner(journey).catch((error: unknown) => {
+      this.#session.monitor.requestGivenUp();
+      throw givenUp(error, journey.mayHaveBegun);
     });
     if (kind === 'answer') return decodeValue(json);
     const error = decodeError(json);
-    throw fieldOf(error, 'code') === 'unavailable' ? givenUp(error, isUncertain) : error;
+    throw journey.mayHaveBegun && deniesBeginning(error) ? givenUp(error, true) : error;
+  }
+
+  /** Returns the first final reply. A key of this worker needs no routes, which the worker may lack while the nodes are unreachable. */
+  async #findOwner(journey: Journey<Name>): Promise<Reply> {
+    const { connecting, monitor } = this.#session;
+    const { resource, key, ticket } = journey.call;
+    const { idempotent } = journey.options;
+    try {
+      if (this.#session.owns(journey.resource, key) !== null) return await this.#attempt(journey, null);
+    } catch (error) {
+      if (journey.mayHaveBegun && idempotent !== true) throw error;
+    }
+    const timeoutMs = Math.ceil(journey.endMs - connecting.clock.now());
+    monitor.requestForwarded();
+    return this.#owners.send(
+      { resource, key, timeoutMs, idempotent, orLeaving: ticket !== undefined },
+      (target) => this.#attempt(journey, target),
+    );
+  }
+
+  /** Returns a final reply, or rejects with an error that says whether the handler may have begun. */
+  async #attempt(journey: Journey<Name>, target: Target | null): Promise<Reply> {
+    try {
+      const reply = await this.#deliver(journey, target);
+      if (reply[0] === 'elsewhere') throw decodeError(reply[1]);
+      return reply;
+    } catch (error) {
+      journey.mayHaveBegun ||= mayHaveBegun(error);
+      throw error;
+    }
   }
 
   /** @param target `null` stands for this worker. */
-  #attempt({ resource, call, options, endMs }: Journey<Name>, target: Target | null): Promise<Reply> {
+  #deliver({ resource, call, options, endMs }: Journey<Name>, target: Target | null): Promise<Reply> {
     const owners = this.#owners;
     if (target === null || owners.isSelf(target) || this.#session.owns(resource, call.key) !== null)
       return this.#inbox.take(call, endMs - this.#session.connecting.clock.now());

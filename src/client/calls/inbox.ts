@@ -2,13 +2,14 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { EvenkeelError } from '../../errors.ts';
 import { Queue } from '../../platform/queue.ts';
 import { unawaited } from '../../platform/unawaited.ts';
-import { tooLate } from '../begun.ts';
+import { outcomeUnknown, tooLate } from '../begun.ts';
 import { parseResource } from '../keys.ts';
 import { runInTime } from '../worker/run-in-time.ts';
 import type { ScopedWork } from '../worker/scopes.ts';
 import type { WorkerSession } from '../worker/session.ts';
 import {
   decodeValue,
+  deniesBeginning,
   encodeError,
   encodeValue,
   errorReply,
@@ -112,7 +113,7 @@ export class Inbox<Name extends string, State> {
         return await inSpan({ kind: 'server', resource, caller: call.trace }, answer);
       } catch (thrown) {
         count('failed');
-        throw thrown;
+        throw deniesBeginning(thrown) ? outcomeUnknown(thrown) : thrown;
       } finally {
         clock.clearTimeout(timer);
         scope.checkLease();

@@ -135,15 +135,12 @@ export class Links {
 
   #add(peer: Peer, { isDialed }: { readonly isDialed: boolean }): Link {
     const { clock, owners, take, onReached } = this.#options;
-    /** The resources that the other worker was found to work on. That holds on while it stops. */
-    const shared = new Set<string>();
     const link: Link = new Link({
       clock,
       peer: `worker ${peer.id}`,
       async take(call, waitMs) {
-        if (!shared.has(call.resource) && !owners.knows(peer.hopKey, [call.resource]))
+        if (!owners.knows(peer.hopKey, [call.resource]))
           return refusal('the owner does not know the caller as a worker of this resource');
-        shared.add(call.resource);
         // A link that this worker has dialed says nothing about its own address.
         if (!isDialed) onReached();
         return take(call, waitMs);

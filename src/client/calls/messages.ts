@@ -131,6 +131,13 @@ export function errorReply(thrown: unknown): Reply {
   return ['error', encodeError(thrown)];
 }
 
+/** Whether an error tells its caller that no handler has begun. */
+export function deniesBeginning(error: unknown): boolean {
+  return (
+    fieldOf(error, 'code') === 'unavailable' || fieldOf(fieldOf(error, 'data'), 'reason') === 'no_handler'
+  );
+}
+
 export function noHandler(worker: string, resource: string): EvenkeelError {
   const message = `worker ${worker} owns this key, but has no onCall for ${resource}: deploy the handler before the code that calls it`;
   return new EvenkeelError('unknown_method', message, { reason: 'no_handler', worker });

@@ -12,7 +12,7 @@ import {
 } from 'node:crypto';
 
 /** The most keys that are trusted. Trust outlasts a worker's registration, since a stopped worker still passes requests on. */
-const MAX_TRUSTED = 4_096;
+export const MAX_TRUSTED = 4_096;
 
 let own: { readonly privateKey: KeyObject; readonly text: string } | undefined;
 /** The tokens that this process shares with the holder of each trusted key. */

@@ -136,10 +136,10 @@ export class Routes {
     return worker?.takesCalls === true ? worker.hopKey : undefined;
   }
 
-  /** Whether a worker of one of these resources has registered the key. */
-  hasHopKey(hopKey: string, resources: readonly string[]): boolean {
+  /** Whether a worker of the resource has registered the key. */
+  hasHopKey(hopKey: string, resource: string): boolean {
     return [...this.#brokers.values()].some(
-      ({ current }) => current?.hopKey === hopKey && resources.some((each) => current.resources?.has(each)),
+      ({ current }) => current?.hopKey === hopKey && current.resources?.has(resource),
     );
   }
 

@@ -1,6 +1,7 @@
 import { EvenkeelError } from '../../errors.ts';
 import { createSystemRandom } from '../../platform/random.ts';
 import { unawaited } from '../../platform/unawaited.ts';
+import { MAX_TRUSTED } from '../http/hop-keys.ts';
 import { parseOrigin, type Origin } from '../http/worker-address.ts';
 import { parseResource } from '../keys.ts';
 import { RouteWatch } from '../router/route-watch.ts';
@@ -47,6 +48,8 @@ export class Owners {
   /** The watch of the routes. After the worker has stopped, it is open only while something is being sent. */
   #host: SendHost | null = null;
   #sending = 0;
+  /** For the key of each worker that has been heard from, the resources that it shares with this one. */
+  readonly #known = new Map<string, readonly string[]>();
   readonly #deliveries = new Map<Delivery<unknown>, { readonly resource: string; readonly target: Target }>();
   /** The parsed address of each owner. The key is an object that the routes replace when the owner registers again. */
   readonly #origins = new WeakMap<Target['addresses'], Origin>();
@@ -67,10 +70,18 @@ export class Owners {
     if (this.#session.state !== 'stopped') this.#open();
   }
 
-  /** Whether a worker of one of these resources has registered the key. */
+  /**
+   * Whether a worker of one of these resources has registered the key. That outlasts the registration, since a worker that has
+   * stopped still finishes its requests.
+   */
   knows(hopKey: string, resources = this.resources): boolean {
     this.watch();
-    return this.#host?.watch.routes.hasHopKey(hopKey, resources) === true;
+    const known = this.#known.get(hopKey) ?? [];
+    if (resources.some((resource) => known.includes(resource))) return true;
+    const found = this.resources.filter((each) => this.#host?.watch.routes.hasHopKey(hopKey, each));
+    if (found.length > 0) this.#known.set(hopKey, found);
+    if (this.#known.size > MAX_TRUSTED) this.#known.delete(this.#known.keys().next().value!);
+    return resources.some((resource) => found.includes(resource));
   }
 
   isSelf({ leader, address }: Target): boolean {

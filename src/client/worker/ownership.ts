@@ -136,6 +136,11 @@ export class Ownership<Name extends string, State> implements RequestScope {
     return this.#phase === 'active';
   }
 
+  /** Whether the shard has work under way that may still call another key. */
+  get mayCall(): boolean {
+    return this.#tickets?.isIdle === false && !this.#serving.isAborted;
+  }
+
   get isSaving(): boolean {
     return this.#phase === 'saving';
   }
@@ -263,7 +268,7 @@ export class Ownership<Name extends string, State> implements RequestScope {
   end(): void {
     if (!this.isOwned) return;
     this.#enter('draining');
-    this.#tickets?.beginLeaving();
+    this.#tickets?.beginLeaving(this.#host.handOverMs);
     this.#queues?.dismiss();
     this.#drainingAtMs = this.#host.clock.now();
     this.#limit.set(() => this.#drainTimedOut(), this.#host.handOverMs);

@@ -19,6 +19,7 @@ import { Exclusivity } from './exclusivity.ts';
 import { KeyLoadTracker } from './keys/key-loads.ts';
 import type { PendingSaves } from './keys/key-scope.ts';
 import { unsavedReport } from './keys/unsaved-report.ts';
+import { leaveTogether } from './leave-together.ts';
 import type { OwnedShard, WorkerResource } from './options.ts';
 import type { Ownership, OwnershipHost } from './ownership.ts';
 import { Preparations } from './preparations.ts';
@@ -297,6 +298,8 @@ export class WorkerShards<Name extends string, State> {
     if (this.#isQuiescing) return;
     this.#isQuiescing = true;
     this.#departure?.stop();
+    const owned = [...this.#runners.values()].flatMap(({ ownership }) => ownership ?? []);
+    leaveTogether(owned, this.#options.clock, this.#options.handOverMs);
     this.update(this.#permission, 'all');
   }
 

@@ -3,7 +3,7 @@
 // A hand-over waits for the work of its shard. That work may await a call to the same shard, or to another one that is leaving too.
 // So a call that such work makes carries a ticket, and a leaving shard still takes the tickets that were drawn before it began to
 // leave. The work of a leaving shard draws no later ticket than that, and a handler none later than that of its own call.
-// A hand-over can therefore wait only for one that began earlier, and new work cannot prolong it.
+// A hand-over can therefore wait only for one that began earlier, and only a call with a key's turn can prolong it (`takes`).
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Clock } from '../../platform/clock.ts';
 import { isInTurn } from './turns.ts';
@@ -23,10 +23,12 @@ export interface Ticket {
 /** A request, a call or a handler that a hand-over waits for. */
 interface Work {
   readonly shard: ShardTickets;
-  /** The ticket of the call that it answers, until it has ended. */
-  ticket: Ticket | undefined;
-  /** The work that has started it with `run`, until it has ended. */
+  /** The ticket of the call that it answers. */
+  readonly ticket: Ticket | undefined;
+  /** The work that has started it with `run`. */
   outer: Work | undefined;
+  /** Timers and sockets that the work has made keep its context after its end, but no hand-over waits for their calls. */
+  isOver: boolean;
 }
 
 const present = new AsyncLocalStorage<Work | undefined>();
@@ -52,10 +54,10 @@ export function inPresentWork<Args extends unknown[], T>(work: (...args: Args) =
 /** Makes a call with the ticket of the present work, or with none outside the work of any shard. */
 export function withTicket<T>(call: (ticket: Ticket | undefined) => Promise<T>): Promise<T> {
   let work = present.getStore();
-  if (work === undefined) return call(undefined);
+  if (work === undefined || work.isOver) return call(undefined);
   const ticket = { number: ++lastNumber, depth: 0, hasTurn: isInTurn() };
   const ends: (() => void)[] = [];
-  for (; work !== undefined; work = work.outer) {
+  for (; work?.isOver === false; work = work.outer) {
     const { number = Infinity, depth = 0, hasTurn = false } = work.ticket ?? {};
     ticket.number = Math.min(ticket.number, number, work.shard.lastTaken);
     ticket.depth = Math.max(ticket.depth, depth + 1);
@@ -70,6 +72,9 @@ export class ShardTickets {
   /** The highest number that the shard takes. It is finite only while a hand-over waits for the shard's work. */
   lastTaken = Infinity;
   readonly #clock: Clock;
+  /** Until when a call with a turn may pass, ms. */
+  #turnsPassUntilMs = 0;
+  #running = 0;
   /** The calls that the shard's work has open, the oldest first. */
   readonly #open = new Set<{ readonly sinceMs: number }>();
 
@@ -77,29 +82,45 @@ export class ShardTickets {
     this.#clock = clock;
   }
 
-  beginLeaving(): void {
+  /** Whether no work of the shard runs. */
+  get isIdle(): boolean {
+    return this.#running === 0;
+  }
+
+  beginLeaving(handOverMs: number): void {
     this.lastTaken = lastNumber;
+    this.#turnsPassUntilMs = this.#clock.now() + handOverMs / 2;
   }
 
   endLeaving(): void {
     this.lastTaken = Infinity;
   }
 
-  /** A later ticket is taken too if its work has a turn, and the shard's own work may be waiting for that turn. */
+  /**
+   * A later ticket is taken too if its work has a turn for which the shard's own work may be waiting. Work that is only slow looks
+   * the same, and each such call may bring more of it. So this ends halfway through the hand-over, and the rest is left to finish.
+   */
   takes({ number, hasTurn }: Ticket): boolean {
     if (number <= this.lastTaken) return true;
     const [oldest] = this.#open;
-    return hasTurn && oldest !== undefined && this.#clock.now() - oldest.sinceMs >= BLOCKED_MS;
+    const nowMs = this.#clock.now();
+    return (
+      hasTurn &&
+      oldest !== undefined &&
+      nowMs - oldest.sinceMs >= BLOCKED_MS &&
+      nowMs < this.#turnsPassUntilMs
+    );
   }
 
   /** Runs work of this shard. */
   async run<T>(ticket: Ticket | undefined, work: () => T | Promise<T>): Promise<T> {
-    const own: Work = { shard: this, ticket, outer: present.getStore() };
+    const own: Work = { shard: this, ticket, outer: present.getStore(), isOver: false };
+    this.#running++;
     try {
       return await present.run(own, work);
     } finally {
-      // Timers and sockets that the work has made keep its context, and must not keep its early ticket.
-      own.ticket = undefined;
+      this.#running--;
+      own.isOver = true;
       own.outer = undefined;
     }
   }

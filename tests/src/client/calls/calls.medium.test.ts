@@ -157,6 +157,17 @@ it.each([
   expect(requests).not.toHaveBeenCalled();
 });
 
+it('a handler whose own call finds no handler gives outcome_unknown, since it has begun', async () => {
+  const { cluster, w1, start } = await startCallService((_, __, worker) => worker.call('keys', OF_W2, null));
+  await start('old', { onCall: undefined });
+  await cluster.move('keys', 0, 'w1');
+  await cluster.move('keys', 1, 'old');
+  await expect(w1.call('keys', OF_W1, null)).rejects.toMatchObject({
+    code: 'outcome_unknown',
+    message: expect.stringContaining('has no onCall'),
+  });
+});
+
 it('calls count as requests of their owner', async () => {
   const { w1, w2 } = await startCallService(() => {});
   await w1.call('keys', OF_W2, null);

@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, vi } from 'vitest';
 import type { ServedShard } from '../../../../src/client/index.ts';
 import { failureOf, keyIn, OF_W1, OF_W2, startCallService } from '../../../support/worlds/call-service.ts';
@@ -109,6 +110,40 @@ it('a handler that has begun after a hand-over does not prolong it with its call
   await Promise.race([late, vi.waitFor(() => expect(refused()).toBeGreaterThan(0), 60_000)]);
   mayEnd.resolve();
   expect(await Promise.all([early, late])).toEqual(['w1', 'w2']);
+});
+
+it('a timer that finished work has started does not prolong a hand-over with its calls', async () => {
+  const [begun, mayEnd, tick] = [barrier(2), Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  let later = Promise.resolve<unknown>(null);
+  const { w1, startMove } = await startCallService(async (role, _, worker) => {
+    if (role === 'starts') later = tick.promise.then(() => worker.call('keys', OF_W1, 'last'));
+    if (role === 'holds') await begun().then(() => mayEnd.promise);
+    return worker.id;
+  });
+  await w1.call('keys', OF_W1, 'starts');
+  const held = w1.call('keys', OF_W1, 'holds');
+  await begun();
+  await startMove(0, 'w2');
+  await vi.waitFor(() => expect(w1.owns('keys', OF_W1)).toBeNull(), 60_000);
+  tick.resolve();
+  await Promise.race([later, sleep(100)]);
+  mayEnd.resolve();
+  expect(await Promise.all([held, later])).toEqual(['w1', 'w2']);
+});
+
+it('the last worker finishes a call to an idle shard while it closes', async () => {
+  const begun = barrier(2);
+  const { w1, w2, errors } = await startCallService(async (next, shard, worker) => {
+    if (next === null) return 'answer';
+    await begun();
+    await untilLeaving(shard);
+    return worker.call('keys', next, null);
+  });
+  await w2.close();
+  const call = w1.call('keys', OF_W1, OF_W2);
+  await Promise.all([begun(), w1.call('keys', OF_W2, null)]);
+  await w1.close();
+  expect({ answer: await call, errors }).toEqual({ answer: 'answer', errors: [] });
 });
 
 it('a route calls its own leaving shard from a listener of its body', async () => {
