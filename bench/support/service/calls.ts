@@ -114,7 +114,10 @@ async function timeRush(cluster: Cluster, workers: readonly Started[]): Promise<
 
 /** Returns the lines of a table. */
 export async function measureCalls(): Promise<string[]> {
-  const [cluster, postgres] = [await Cluster.start({ nodes: 1 }), await Postgres.create()];
+  const [cluster, postgres] = [
+    await Cluster.start({ nodes: 1 }),
+    await Postgres.create(['max_connections=200']),
+  ];
   const pool = poolAt(postgres.port);
   const services = ROLES.map((): Started[] => []);
   const lines = [

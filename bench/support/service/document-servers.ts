@@ -12,6 +12,7 @@ import {
   type Server,
 } from 'node:http';
 import { connect, createServer as createProxy, type AddressInfo, type Server as NetServer } from 'node:net';
+import { text } from 'node:stream/consumers';
 import { joinCluster } from 'evenkeel/client';
 import { createTables, postgresStore, type Documents, type Pool } from 'evenkeel/postgres';
 import pg from 'pg';
@@ -143,8 +144,8 @@ export async function start(...args: string[]): Promise<Started> {
 export function ask(port: number, agent: Agent, method: string, key: number): Promise<void> {
   return new Promise((resolve, reject) => {
     const call = httpRequest({ host: '127.0.0.1', port, agent, method, path: `/${key}` }, (answer) => {
-      if (answer.statusCode !== 200) reject(new Error(`status ${answer.statusCode}`));
-      answer.resume().on('end', resolve);
+      if (answer.statusCode === 200) answer.resume().on('end', resolve);
+      else text(answer).then((body) => reject(new Error(`status ${answer.statusCode}: ${body}`)), reject);
     });
     call.on('error', reject).end();
   });
