@@ -43,14 +43,16 @@ export class Nodes {
   }
 
   get leader(): ControlNode | undefined {
-    return this.#serving().find((node) => node.leadership().established);
+    const leader = this.#serving().find((node) => node.leadership().established);
+    this.#last = leader ?? this.#last;
+    return leader;
   }
 
   /** The leader, or else the last one. */
   get node(): ControlNode {
-    this.#last = this.leader ?? this.#last;
-    if (this.#last === null) throw new Error('no node has led yet');
-    return this.#last;
+    const node = this.leader ?? this.#last;
+    if (node === null) throw new Error('no node has led yet');
+    return node;
   }
 
   /** Returns the leader's metrics, if there is a leader. */
