@@ -1,4 +1,14 @@
-// Finds the workers and releases that cannot load keys, by the rules in docs/reference/keys.md ("When a worker loses its shards").
+// Finds the workers and releases that cannot load keys, by six rules:
+//
+// 1. A load fails if it throws, or is open for 5 s. It succeeds if it returns within 10 s. `loadMs` replaces those 10 s.
+// 2. A worker is a suspect if three keys have failed there and none has ever succeeded, or if for 5 s its `check` has not passed
+//    and no load has returned a value.
+// 3. A suspect is at fault once others have done better for 5 s, or for 10 s if it has loaded a key. Others do better if half
+//    of the workers that have loaded a key still work, or if only other releases have loaded one.
+// 4. A worker at fault is damped. Its shards leave, except those with unsaved values.
+// 5. A release halts while more of its workers are at fault without a success than have had one, provided that another release
+//    has loaded a key.
+// 6. Everything else is only reported.
 //
 // A failed load does not say whether the key, the worker or the store is at fault. So only two signs count. A worker
 // that has never loaded a key has next to nothing to lose, and a program's `check` does not depend on any key.
