@@ -1,8 +1,9 @@
-import type { EventEmitter } from 'node:events';
 import type { Agent } from 'node:http';
+import type { Server } from 'node:net';
 import { EvenkeelError } from '../../errors.ts';
 import { describeThrown } from '../../platform/thrown.ts';
 import { unawaited } from '../../platform/unawaited.ts';
+import { sleep } from '../../platform/waits.ts';
 import { deadlineFor } from '../../protocol/index.ts';
 import { mayHaveBegun } from '../begun.ts';
 import { checkOptions } from '../connecting/option-checks.ts';
@@ -31,6 +32,7 @@ import { inSpan, traceHeaders } from './traces.ts';
 
 /** The longest time limit, which is that of a timer, ms. */
 const MAX_TIMEOUT_MS = 2 ** 31 - 1;
+const RECHECK_MS = 20;
 
 /** One call on its way through its attempts. */
 interface Journey<Name> {
@@ -52,6 +54,8 @@ export class Calls<Name extends string, State> {
   readonly #resources = new Map<string, { key: string; shards: number; open: OpenCalls }>();
   /** The agent of `serve`, for the calls that name none. */
   #agent: Agent | undefined;
+  /** The calls that have not ended. */
+  readonly #open = new Set<object>();
 
   constructor(session: WorkerSession<Name, State>, owners: Owners) {
     const { connecting, options, monitor } = session;
@@ -77,9 +81,22 @@ export class Calls<Name extends string, State> {
   }
 
   /** Takes links on a server of `serve`, also if it gets its connections without listening. */
-  serve(server: EventEmitter, agent: Agent | undefined): void {
+  serve(server: Server, agent: Agent | undefined): void {
     watchForLinks(server);
     this.#agent ??= agent;
+  }
+
+  /**
+   * Waits for the calls that are open now, and until other workers have read their last answers. Later calls are not awaited,
+   * since a program may go on making them. Returns how many calls are still open at the time limit.
+   */
+  async drain(limitMs: number): Promise<number> {
+    const { clock } = this.#session.connecting;
+    const [awaited, endMs] = [[...this.#open], clock.now() + limitMs];
+    const countOpen = (): number => awaited.filter((call) => this.#open.has(call)).length;
+    do await sleep(clock, RECHECK_MS);
+    while ((countOpen() > 0 || this.#links.isClosing) && clock.now() < endMs);
+    return countOpen();
   }
 
   async call(resource: Name, key: string, message: unknown, given?: CallOptions): Promise<unknown> {
@@ -99,10 +116,12 @@ export class Calls<Name extends string, State> {
         const call = { resource: table.key, key, json, ordered, maxQueued, ticket, trace: traceHeaders() };
         return this.#send({ resource, call, options, endMs, mayHaveBegun: false });
       });
+    this.#open.add(send);
     try {
       return await inSpan({ kind: 'client', resource }, send);
     } finally {
       end();
+      this.#open.delete(send);
     }
   }
 
@@ -126,7 +145,7 @@ export class Calls<Name extends string, State> {
     } catch (error) {
       if (journey.mayHaveBegun && idempotent !== true) throw error;
     }
-    const timeoutMs = Math.ceil(journey.endMs - connecting.clock.now());
+    const timeoutMs = Math.max(1, Math.ceil(journey.endMs - connecting.clock.now()));
     monitor.requestForwarded();
     return this.#owners.send(
       { resource, key, timeoutMs, idempotent, orLeaving: ticket !== undefined },

@@ -99,10 +99,13 @@ export class Inbox<Name extends string, State> {
     return async (shard, { scope, count }) => {
       const handler = options.onCall?.[resource];
       if (handler === undefined) throw noHandler(options.id, resource);
-      const timer = clock.setTimeout(() => {
-        count('failed');
-        reply(errorReply(tooSlow(resource)));
-      }, endMs - clock.now());
+      const timer = clock.setTimeout(
+        () => {
+          count('failed');
+          reply(errorReply(tooSlow(resource)));
+        },
+        Math.max(0, endMs - clock.now()),
+      );
       // An answer after the shard has stopped waiting could acknowledge a change that was lost.
       const release = scope.hold(() => shard.signal.aborted && reply(['elsewhere', encodeError(tooLate())]));
       const answer = async (): Promise<string> => {

@@ -17,6 +17,8 @@ const OVERHEAD = 200;
 export const MAX_FRAME_BYTES = 16 * CALL_LIMITS.bytes;
 /** A link closes once it has carried nothing for one to two such periods, before a firewall may forget it, ms. */
 const IDLE_MS = 15_000;
+/** How long the other end may take to read its last replies after a close, ms. It may be busy or paused. */
+const CLOSE_MS = 10_000;
 
 interface LinkOptions {
   readonly clock: Clock;
@@ -26,6 +28,8 @@ interface LinkOptions {
   readonly take: (call: Call, waitMs: number) => Promise<Reply>;
   /** Called once the link takes no further calls. */
   readonly onSpent: () => void;
+  /** Called once its socket has closed, or will never open. */
+  readonly onGone: () => void;
 }
 
 /** A call of this worker that has no reply yet. */
@@ -71,6 +75,14 @@ export class Link {
     return this.#open.size;
   }
 
+  get isOpen(): boolean {
+    return this.#phase === 'open';
+  }
+
+  get isClosing(): boolean {
+    return this.#phase === 'closed' && this.#socket !== null;
+  }
+
   /** Begins to use a socket whose other end has proved itself. */
   opened(socket: WebSocket): void {
     this.#socket = socket;
@@ -80,6 +92,7 @@ export class Link {
     socket.on('error', () => {});
     socket.once('close', (code) => {
       this.#timer.clear();
+      this.#socket = null;
       this.fail('the connection has closed', { hasAnsweredAll: code === CLOSE.allAnswered });
     });
     this.#closeIfUnused();
@@ -99,8 +112,7 @@ export class Link {
       if (!open.isSent) return this.#giveUp(open, why);
       timer.set(() => {
         // The connection may be dead, so later calls get a new one. Those under way keep their chance.
-        this.#options.onSpent();
-        this.closeWhenIdle();
+        this.retire();
         this.#giveUp(open, why);
       }, SILENCE_MS);
     };
@@ -109,7 +121,7 @@ export class Link {
         this.#open.set(open.id, open);
         this.#unsent.push(open);
         this.#flushSoon();
-        timer.set(() => awaitLastReply('it is silent'), endMs - clock.now());
+        timer.set(() => awaitLastReply('it is silent'), Math.max(0, endMs - clock.now()));
         return promise;
       },
       superseded({ isOwnerUp }) {
@@ -124,9 +136,16 @@ export class Link {
     this.#flushSoon();
   }
 
+  /** Sends no new calls, and closes once those under way have ended. */
+  retire(): void {
+    this.#options.onSpent();
+    this.closeWhenIdle();
+  }
+
   /** Ends the link, and fails the calls that have no reply. */
   fail(why: string, { hasAnsweredAll = false } = {}): void {
     this.#end();
+    if (this.#socket === null) this.#options.onGone();
     for (const open of this.#open.values()) {
       if (hasAnsweredAll) open.isSent = false;
       this.#giveUp(open, why);
@@ -223,7 +242,7 @@ export class Link {
     this.#end();
     if (socket === null) return this.onAbandoned();
     socket.close(code);
-    this.#timer.set(() => socket.terminate(), SILENCE_MS);
+    this.#timer.set(() => socket.terminate(), CLOSE_MS);
   }
 
   #end(): void {

@@ -26,7 +26,7 @@ interface LinksOptions {
   readonly clock: Clock;
   readonly owners: Owners;
   readonly take: (call: Call, waitMs: number) => Promise<Reply>;
-  /** Called for each call that has reached this worker at its address. */
+  /** Called for each call that arrives. Its sender has then reached this worker at its address. */
   readonly onReached: () => void;
   /** Called for each call that could not reach an owner at its address. */
   readonly onMissed: (owner: string) => void;
@@ -39,12 +39,18 @@ interface Peer {
 
 /**
  * The links of one worker, one for each other worker. Both ends of a link prove themselves as the sender of a hop does, since
- * both send calls. If two workers dial each other at once, they keep the link that the one with the lower id has dialed.
+ * both send calls.
+ *
+ * A worker dials before its first call, also if the other has dialed it. Otherwise nobody would try the address of a worker that
+ * always calls first, and a release with a wrong one would not halt. Of two links, the one that the lower id has dialed stays.
  */
 export class Links {
   readonly #options: LinksOptions;
   /** The link that new calls take, by `nameOf` the other worker. */
-  readonly #current = new Map<string, { readonly link: Link; readonly isDialed: boolean }>();
+  readonly #current = new Map<string, Link>();
+  /** The links that workers with lower ids have dialed, by `nameOf` the other worker. */
+  readonly #offered = new Map<string, Link>();
+  /** The links whose sockets have not closed. */
   readonly #all = new Set<Link>();
   readonly #server = new WebSocketServer({ ...SOCKET_OPTIONS, noServer: true, clientTracking: false });
   readonly #stopAccepting: () => void;
@@ -64,7 +70,7 @@ export class Links {
   /** Returns the link to an owner, and dials it if there is none. */
   to(target: Target, hopKey: string, agent: Agent | undefined): Link {
     const peer = { id: target.leader, hopKey };
-    return this.#current.get(nameOf(peer))?.link ?? this.#dial(peer, target, agent);
+    return this.#current.get(nameOf(peer)) ?? this.#dial(peer, target, agent);
   }
 
   /** Closes each link once its calls have ended, including those that open later. They would keep the process from exiting. */
@@ -72,6 +78,11 @@ export class Links {
     this.#isStopped = true;
     this.#stopAccepting();
     for (const link of this.#all) link.closeWhenIdle();
+  }
+
+  /** Whether a link that has been closed may still have answers that the other worker has not read. */
+  get isClosing(): boolean {
+    return this.#all.values().some((link) => link.isClosing);
   }
 
   #dial(peer: Peer, target: Target, agent: Agent | undefined): Link {
@@ -88,8 +99,8 @@ export class Links {
       // Masking protects proxies from scripts in browsers, and a key of zeros saves a pass over the bytes.
       generateMask: () => {},
     });
-    const link = this.#add(peer, { isDialed: true });
-    this.#current.set(nameOf(peer), { link, isDialed: true });
+    const link = this.#add(peer);
+    this.#current.set(nameOf(peer), link);
     const timer = clock.setTimeout(() => fail('it accepts no connection'), CONNECT_MS);
     const fail = (why: string, hasReachedOwner = false): void => {
       clock.clearTimeout(timer);
@@ -109,12 +120,13 @@ export class Links {
     socket.once('open', () => {
       clock.clearTimeout(timer);
       link.opened(socket.removeAllListeners());
+      this.#keepOne(peer);
     });
     link.onAbandoned = () => fail('no call waits for it', true);
     return link;
   }
 
-  #accept(request: IncomingMessage, socket: Duplex, head: Buffer): void {
+  #accept(request: IncomingMessage, socket: Duplex, head: Buffer, serverCloses: AbortSignal): void {
     const { id, owners } = this.#options;
     const caller = callerOfUpgrade(request, socket, head);
     const { sender = '', token = '', claim = '' } = parseProof(request.headers[CALLER_HEADER]) ?? {};
@@ -124,31 +136,42 @@ export class Links {
     if (!isProven || request.headers['sec-websocket-protocol'] !== SUBPROTOCOL)
       return answer(caller, 421, ANSWERS.notOwner, { [REFUSED_BY_HEADER]: ownHopKey() });
     this.#server.handleUpgrade(request, socket, head, (accepted) => {
-      const [link, earlier] = [this.#add(peer, { isDialed: false }), this.#current.get(nameOf(peer))];
+      const link = this.#add(peer, serverCloses);
+      // A server does not finish closing while it has a connection.
+      const retire = (): void => link.retire();
+      serverCloses.addEventListener('abort', retire);
+      accepted.once('close', () => serverCloses.removeEventListener('abort', retire));
       link.opened(accepted);
-      if (earlier?.isDialed === true && id < peer.id) return;
-      // Only the end that has dialed a link gives it up, because the other end may have dialed after losing it.
-      if (earlier?.isDialed === true) earlier.link.closeWhenIdle();
-      this.#current.set(nameOf(peer), { link, isDialed: false });
+      if (peer.id < id) this.#offered.set(nameOf(peer), link);
+      this.#keepOne(peer);
     });
   }
 
-  #add(peer: Peer, { isDialed }: { readonly isDialed: boolean }): Link {
+  /** Changes to the link that a lower id has dialed, once this worker has reached that one too. */
+  #keepOne(peer: Peer): void {
+    const [current, offered] = [this.#current.get(nameOf(peer)), this.#offered.get(nameOf(peer))];
+    if (current?.isOpen !== true || offered === undefined || offered === current) return;
+    this.#current.set(nameOf(peer), offered);
+    current.retire();
+  }
+
+  #add(peer: Peer, serverCloses?: AbortSignal): Link {
     const { clock, owners, take, onReached } = this.#options;
     const link: Link = new Link({
       clock,
       peer: `worker ${peer.id}`,
       async take(call, waitMs) {
+        if (serverCloses?.aborted === true) return refusal("the owner's server is closing");
         if (!owners.knows(peer.hopKey, [call.resource]))
           return refusal('the owner does not know the caller as a worker of this resource');
-        // A link that this worker has dialed says nothing about its own address.
-        if (!isDialed) onReached();
+        onReached();
         return take(call, waitMs);
       },
       onSpent: () => {
-        this.#all.delete(link);
-        if (this.#current.get(nameOf(peer))?.link === link) this.#current.delete(nameOf(peer));
+        for (const links of [this.#current, this.#offered])
+          if (links.get(nameOf(peer)) === link) links.delete(nameOf(peer));
       },
+      onGone: () => this.#all.delete(link),
     });
     this.#all.add(link);
     if (this.#isStopped) link.closeWhenIdle();

@@ -5,6 +5,7 @@ import { counted } from '../../platform/text/counted.ts';
 import { describeThrown } from '../../platform/thrown.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import { sleep, within } from '../../platform/waits.ts';
+import type { Calls } from '../calls/calls.ts';
 import { checkOptions, FUNCTION, wholeNumber, type Rules } from '../connecting/option-checks.ts';
 import type { Servers } from '../http/servers.ts';
 import { processWide } from '../process-wide.ts';
@@ -19,7 +20,7 @@ export interface ExitOptions {
   readonly servers?: readonly Server[] | undefined;
   /** How long the servers still take requests after the hand-over, so that a balancer can notice, ms; 500 by default. */
   readonly lingerMs?: number | undefined;
-  /** How long the requests under way may take after that, ms; 15,000 by default. */
+  /** How long the requests and calls under way may take after that, ms; 15,000 by default. */
   readonly drainMs?: number | undefined;
   /**
    * Called just before the process exits, for example to close a database or to flush a log. It gets at least
@@ -59,6 +60,7 @@ const awaited = processWide('awaitedWorkers', new Set<object>());
 interface ExitHost<Name extends string, State> {
   readonly session: WorkerSession<Name, State>;
   readonly servers: Servers<Name, State>;
+  readonly calls: Calls<Name, State> | undefined;
   readonly close: (saveForMs: number) => Promise<void>;
 }
 
@@ -91,7 +93,7 @@ export function exitOnSignal<Name extends string, State>(
 }
 
 async function endProcess<Name extends string, State>(
-  { session, servers, close }: ExitHost<Name, State>,
+  { session, servers, calls, close }: ExitHost<Name, State>,
   { lingerMs = 500, drainMs = 15_000, onExit }: ExitOptions,
 ): Promise<void> {
   const {
@@ -109,10 +111,16 @@ async function endProcess<Name extends string, State>(
   await close(leftMs() - lingerMs);
   if ((await session.stopped) !== null) process.exitCode = 1;
   if (fronts.length > 0) await sleep(clock, Math.min(lingerMs, leftMs()));
-  for (const cut of await Promise.all(fronts.map((front) => front.close(Math.min(drainMs, leftMs()))))) {
-    const message = `the process is ending, and has cut ${counted(cut, 'request')} off (drainMs)`;
+  const drain = async (what: string, draining: Promise<number> | undefined): Promise<void> => {
+    const cut = (await draining) ?? 0;
+    const message = `the process is ending, and has cut ${counted(cut, what)} off (drainMs)`;
     if (cut > 0) monitor.report(new EvenkeelError('deadline_exceeded', message));
-  }
+  };
+  const limitMs = Math.min(drainMs, leftMs());
+  await Promise.all([
+    ...fronts.map((front) => drain('request', front.close(limitMs))),
+    drain('call', calls?.drain(limitMs)),
+  ]);
   try {
     const late = (): Promise<never> => Promise.reject(new Error('it has not returned in time'));
     await within(clock, leftMs() + ON_EXIT_MS, Promise.resolve(onExit?.()), late);

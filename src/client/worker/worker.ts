@@ -223,7 +223,7 @@ export function createWorker<Name extends string, State, Handlers>(
     },
     shardFor: (request) => servers.shardFor(request),
     exitOnSignal: (options = {}) =>
-      exitOnSignal({ session, servers, close: (saveForMs) => close(undefined, saveForMs) }, options),
+      exitOnSignal({ session, servers, calls, close: (saveForMs) => close(undefined, saveForMs) }, options),
     async handle(resource, key, request, response, work, options = {}) {
       checkWork('handle', work);
       checkOptions('handle', options, HANDLE_RULES);

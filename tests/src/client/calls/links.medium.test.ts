@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { Agent, createServer } from 'node:https';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, vi } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
 import { ownHopKey } from '../../../../src/client/http/hop-keys.ts';
@@ -22,6 +23,36 @@ it('two workers share one connection, also if they dial each other at once', asy
   const [socket] = [...w1.sockets, ...w2.sockets];
   expect(await both()).toEqual(['w2', 'w1']);
   expect([...w1.sockets, ...w2.sockets]).toEqual([socket]);
+});
+
+it.each([
+  ['lower', 'w0'],
+  ['higher', 'w3'],
+])(
+  'a worker with a %s id and a wrong address is not reached, although it has called first',
+  async (_, id) => {
+    const { cluster, w1, start } = await startCallService((__, ___, worker) => worker.id);
+    const wrong = await start(id, { address: 'http://127.0.0.1:1' });
+    await cluster.move('keys', 0, 'w1');
+    await cluster.move('keys', 1, id);
+    expect(await wrong.call('keys', OF_W1, null)).toBe('w1');
+    expect(await failureOf(w1.call('keys', OF_W2, null, { timeoutMs: 300 }))).toMatchObject({
+      code: 'unavailable',
+    });
+  },
+);
+
+it('a server closes while calls keep arriving, and those under way get their answers', async () => {
+  const { w1, w2 } = await startCallService(() => sleep(5, 'answer'));
+  await w1.call('keys', OF_W2, null);
+  const call = () => w1.call('keys', OF_W2, null);
+  const callers = Array.from({ length: 8 }, async () => {
+    while (w2.state === 'serving') await call();
+    return call();
+  });
+  await once(w2.server.close(), 'close');
+  await w2.close();
+  expect(new Set(await Promise.all(callers))).toEqual(new Set(['answer']));
 });
 
 it('a broken connection gives outcome_unknown, and the next call opens a new one', async () => {
