@@ -1,12 +1,12 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { setImmediate as turn } from 'node:timers/promises';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, vi } from 'vitest';
 
-/** The module keeps the timers that it finds when it loads, so it is loaded under fake ones. */
-async function rig() {
-  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
-  onTestFinished(() => void vi.useRealTimers());
-  const { SharedStatements } = await import('../../../../src/client/postgres/shared-statements.ts?fake');
+// The module keeps the timers that it finds when it loads.
+vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+const { SharedStatements } = await import('../../../../src/client/postgres/shared-statements.ts');
+
+function rig() {
   const caller = new AsyncLocalStorage<number>();
   const sent: { items: number[]; context: number | undefined; answer: () => void }[] = [];
   const together = (items: number[]) =>
@@ -23,13 +23,13 @@ async function rig() {
 }
 
 it('calls wait for nothing while fewer than four are under way', async () => {
-  const { inOneTurn, statements } = await rig();
+  const { inOneTurn, statements } = rig();
   for (const items of [[1], [2, 3], [4]]) await inOneTurn(...items);
   expect(statements()).toEqual(['1', '2,3', '4']);
 });
 
 it('calls of several turns share a statement when the busy database answers, in the context of one of them', async () => {
-  const { sent, inOneTurn, statements } = await rig();
+  const { sent, inOneTurn, statements } = rig();
   for (const items of [[1, 2, 3, 4], [5], [6]]) await inOneTurn(...items);
   expect(statements()).toEqual(['1,2,3,4']);
   sent[0]!.answer();
@@ -38,7 +38,7 @@ it('calls of several turns share a statement when the busy database answers, in 
 });
 
 it('a statement that never returns delays the next by 5 ms, and a full group not at all', async () => {
-  const { sent, inOneTurn, statements } = await rig();
+  const { sent, inOneTurn, statements } = rig();
   for (const items of [[1, 2, 3, 4], [5]]) await inOneTurn(...items);
   vi.advanceTimersByTime(4);
   expect(sent).toHaveLength(1);
