@@ -19,7 +19,7 @@ tests:
             exp_annotations:
               summary: 'Broker b2 is gone and still has copies'
               description: 'Start it. `evenkeel cluster health` says when its copies are replaced.'
-              runbook_url: docs/guides/brokers.md#a-broker-died
+              runbook_url: docs/guides/health.md#brokers
 
   - name: an overloaded broker, but not one that only a stale node reports
     interval: 1m
@@ -41,7 +41,7 @@ tests:
             exp_annotations:
               summary: 'Broker b1 has far more than its fair share of the load'
               description: 'Run `evenkeel placement levels --by load` to see the hottest shards.'
-              runbook_url: docs/guides/load.md#a-broker-is-overloaded
+              runbook_url: docs/guides/health.md#load
 
   - name: a lost leader, but not an election
     interval: 1m
@@ -58,7 +58,7 @@ tests:
             exp_annotations:
               summary: 'Node n1 knows no Raft leader'
               description: 'Start or reconnect members until a majority runs.'
-              runbook_url: docs/guides/backup.md#the-quorum-is-lost
+              runbook_url: docs/guides/health.md#leader
 
   - name: an unserved shard, but not a hand-over
     interval: 1m
@@ -78,7 +78,7 @@ tests:
             exp_annotations:
               summary: 'Some shards have no serving leader'
               description: '`evenkeel cluster health` names the cause, and what to do.'
-              runbook_url: docs/guides/troubleshooting.md#a-shard-is-not-served
+              runbook_url: docs/guides/health.md#leaders
 
   - name: a failing drain, but not one failed move
     interval: 1m
@@ -98,7 +98,7 @@ tests:
             exp_annotations:
               summary: 'Moves keep failing while b2 drains'
               description: '`evenkeel cluster health` names the destination. Check its log.'
-              runbook_url: docs/guides/rebalancing.md#when-moves-fail
+              runbook_url: docs/guides/health.md#moves
 
   - name: a drain that stands still, but not a slow one
     interval: 1m
@@ -118,7 +118,7 @@ tests:
             exp_annotations:
               summary: 'No copy has left the draining broker b2 for 15 minutes'
               description: 'Run `evenkeel placement plan` to see what the drain waits for.'
-              runbook_url: docs/guides/troubleshooting.md#why-does-nothing-move
+              runbook_url: docs/guides/health.md#placement
 
   - name: a stuck hand-over, but not a long series of them
     interval: 1m
@@ -136,7 +136,7 @@ tests:
             exp_annotations:
               summary: 'Some shards wait for their leader to open or release them'
               description: '`evenkeel cluster health` names the broker. Check its log.'
-              runbook_url: docs/guides/brokers.md#unresponsive-brokers
+              runbook_url: docs/guides/health.md#leaders
 
   - name: the nodes stop one after the other
     interval: 1m
@@ -369,7 +369,7 @@ tests:
             exp_annotations:
               summary: 'The TLS files of n1 do not work, so the node could not start again'
               description: 'Replace the files before the node restarts. `evenkeel cluster health` says what is wrong.'
-              runbook_url: docs/guides/secure.md#renew-a-certificate
+              runbook_url: docs/guides/health.md#certificates
 
   - name: an evicted broker, but not one that only a stale node reports
     interval: 1m
@@ -390,7 +390,7 @@ tests:
             exp_annotations:
               summary: 'Broker b1 is evicted'
               description: 'Fix and readmit the broker, or remove it.'
-              runbook_url: docs/guides/brokers.md#evict-a-broker
+              runbook_url: docs/guides/health.md#evicted
 
   - name: a broker's unhealthy disk, but not one that only a stale node reports
     interval: 1m
@@ -411,7 +411,7 @@ tests:
             exp_annotations:
               summary: 'Broker b1 reports a slow or failed disk'
               description: 'Check the disk. The broker gets no leaderships meanwhile.'
-              runbook_url: docs/guides/brokers.md#a-brokers-disk
+              runbook_url: docs/guides/health.md#storage
 
   - name: a broker over its cap, but not one that only a stale node reports
     interval: 1m
@@ -432,7 +432,7 @@ tests:
             exp_annotations:
               summary: 'Broker b1 has more copies than its `maxShards`'
               description: 'If the copies have nowhere to go, add a broker or raise a cap.'
-              runbook_url: docs/guides/brokers.md#change-the-settings-of-a-running-broker
+              runbook_url: docs/guides/health.md#settings
 
   - name: needed moves that are stopped, but not optional ones
     interval: 1m
@@ -451,7 +451,7 @@ tests:
             exp_annotations:
               summary: 'Drains or re-replications have waited an hour for a pause or cancellation to end'
               description: '`evenkeel placement status` names the pause or cancellation. End it.'
-              runbook_url: docs/guides/rebalancing.md#pause
+              runbook_url: docs/guides/health.md#stops
 
   - name: the check twins, across a change of the Raft leader
     interval: 1m
@@ -470,7 +470,7 @@ tests:
             exp_annotations:
               summary: 'Another cluster with the same id runs, so a shard can have two owners'
               description: '`evenkeel cluster health` names its nodes. Stop one of the two clusters.'
-              runbook_url: docs/guides/recovery.md#two-quorums-run
+              runbook_url: docs/guides/health.md#twins
 
   - name: states that differ, even if only one scrape sees it
     interval: 1m
@@ -487,7 +487,7 @@ tests:
             exp_annotations:
               summary: 'Two members have different states at the same index'
               description: 'Compare the hashes with `evenkeel cluster status`. Stop the member that differs, keep its directory, and replace the member.'
-              runbook_url: docs/guides/backup.md#a-nodes-disk-is-lost
+              runbook_url: docs/guides/health.md#hashes
 
   - name: the check tokens, across a change of the Raft leader
     interval: 1m
@@ -506,7 +506,7 @@ tests:
             exp_annotations:
               summary: 'The token of a broker, or the last admin token, expires soon or has expired'
               description: '`evenkeel cluster health` names the tokens. Replace and revoke them.'
-              runbook_url: docs/guides/secure.md#tokens
+              runbook_url: docs/guides/health.md#tokens
 
   - name: the check restore, across a change of the Raft leader
     interval: 1m
@@ -525,7 +525,7 @@ tests:
             exp_annotations:
               summary: 'Shards still wait for brokers after a restore'
               description: '`evenkeel cluster health` names the brokers. Start or evict them.'
-              runbook_url: docs/guides/recovery.md#shards-wait-after-a-restore
+              runbook_url: docs/guides/health.md#restore
 
   - name: the check lag, across a change of the Raft leader
     interval: 1m
@@ -544,7 +544,7 @@ tests:
             exp_annotations:
               summary: 'Some copies fall further behind their leaders'
               description: '`evenkeel cluster health` names a copy. Raise the limits on copying, or slow the producers.'
-              runbook_url: docs/guides/rebalancing.md#follow-a-copy
+              runbook_url: docs/guides/health.md#lag
 
   - name: the check unresponsive, across a change of the Raft leader
     interval: 1m
@@ -563,7 +563,7 @@ tests:
             exp_annotations:
               summary: 'A broker does not confirm or drain its shards, and is not evicted'
               description: '`evenkeel cluster health` names the broker. Check its log, and restart or evict it.'
-              runbook_url: docs/guides/brokers.md#unresponsive-brokers
+              runbook_url: docs/guides/health.md#unresponsive
 
   - name: the check workers, across a change of the Raft leader
     interval: 1m
@@ -582,7 +582,7 @@ tests:
             exp_annotations:
               summary: 'Handlers of workers fail, or the last worker of a resource has crashed'
               description: '`evenkeel cluster health` names the workers. Read their logs.'
-              runbook_url: docs/guides/workers.md#workers-that-fail
+              runbook_url: docs/guides/health.md#workers
 
   - name: the check addresses, across a change of the Raft leader
     interval: 1m
@@ -601,7 +601,7 @@ tests:
             exp_annotations:
               summary: 'Workers share an address, so requests cannot find their owner'
               description: '`evenkeel cluster health` names the workers. Give each an address of its own.'
-              runbook_url: docs/guides/workers.md#several-workers-on-one-machine
+              runbook_url: docs/guides/health.md#addresses
 
   - name: the check crashes, across a change of the Raft leader
     interval: 1m
@@ -620,7 +620,7 @@ tests:
             exp_annotations:
               summary: 'Workers keep crashing'
               description: '`evenkeel cluster health` names the release and a worker. Read its log.'
-              runbook_url: docs/guides/workers.md#workers-that-fail
+              runbook_url: docs/guides/health.md#crashes
 
   - name: the check requests, across a change of the Raft leader
     interval: 1m
@@ -639,7 +639,7 @@ tests:
             exp_annotations:
               summary: 'A worker is unreachable, cannot load keys or fails nearly all requests, or a rollout has halted'
               description: '`evenkeel cluster health` names the worker or release. Check its address and log, or roll back.'
-              runbook_url: docs/guides/workers.md#failing-requests-halt-a-rollout
+              runbook_url: docs/guides/health.md#requests
 
   - name: the check alarms, across a change of the Raft leader
     interval: 1m
@@ -658,7 +658,7 @@ tests:
             exp_annotations:
               summary: 'Alarms of a service are overdue'
               description: '`evenkeel cluster health` names the worker and the hash of a key. Read its log.'
-              runbook_url: docs/reference/postgres.md#alarms
+              runbook_url: docs/guides/health.md#alarms
 
   - name: the check moves, across a change of the Raft leader
     interval: 1m
@@ -677,7 +677,7 @@ tests:
             exp_annotations:
               summary: 'Moves keep failing'
               description: '`evenkeel cluster health` names a shard or broker. Check the log of that broker.'
-              runbook_url: docs/guides/rebalancing.md#when-moves-fail
+              runbook_url: docs/guides/health.md#moves
 
   - name: the check placement, across a change of the Raft leader
     interval: 1m
@@ -696,7 +696,7 @@ tests:
             exp_annotations:
               summary: 'Shards wait for capacity or for a broker, or the planner fails'
               description: '`evenkeel cluster health` names the cause, and what to do.'
-              runbook_url: docs/guides/troubleshooting.md#why-does-nothing-move
+              runbook_url: docs/guides/health.md#placement
 
   - name: the check zones, across a change of the Raft leader
     interval: 1m
@@ -715,7 +715,7 @@ tests:
             exp_annotations:
               summary: 'Some shards break their zone policy'
               description: 'Run `evenkeel placement plan` to see why. Run brokers in more zones, or choose another policy.'
-              runbook_url: docs/guides/zones.md#choose-a-policy
+              runbook_url: docs/guides/health.md#zones
 
   - name: the check constraints, across a change of the Raft leader
     interval: 1m
@@ -734,7 +734,7 @@ tests:
             exp_annotations:
               summary: 'A resource lacks brokers that meet its constraints, or has copies elsewhere'
               description: '`evenkeel cluster health` names the resource. Start or label brokers, or alter the resource.'
-              runbook_url: docs/guides/resources.md#place-copies-by-label-or-zone
+              runbook_url: docs/guides/health.md#constraints
 
   - name: a node whose files are gone
     interval: 1m
@@ -750,7 +750,7 @@ tests:
             exp_annotations:
               summary: 'Files of n1 are gone or replaced, so it stores nothing more'
               description: 'Stop no node before you have made a backup. `evenkeel cluster health` says what to do then.'
-              runbook_url: docs/guides/backup.md#files-vanish-under-a-running-node
+              runbook_url: docs/guides/health.md#disks
 
   - name: broker b1 is short of disk space
     interval: 1m
@@ -766,7 +766,7 @@ tests:
             exp_annotations:
               summary: 'Broker b1 is short of disk space'
               description: 'Enlarge its disk or delete records, before it refuses appends.'
-              runbook_url: docs/guides/brokers.md#disk-space
+              runbook_url: docs/guides/health.md#space
 
   - name: the disk of broker b1 is full, so it refuses appends
     interval: 1m
@@ -782,7 +782,7 @@ tests:
             exp_annotations:
               summary: 'The disk of broker b1 is full, so it refuses appends'
               description: 'Enlarge its disk or delete records. The broker goes on by itself.'
-              runbook_url: docs/guides/brokers.md#disk-space
+              runbook_url: docs/guides/health.md#space
 
   - name: nobody reaches broker b4, and b1 cannot reach b2
     interval: 1m
@@ -801,7 +801,7 @@ tests:
             exp_annotations:
               summary: 'Other brokers cannot reach broker b4'
               description: '`evenkeel broker list` shows the address and the reason. Correct its --advertise or the firewall.'
-              runbook_url: docs/guides/troubleshooting.md#brokers-cannot-reach-each-other
+              runbook_url: docs/guides/health.md#links
       - alertname: EvenkeelBrokerLinkBroken
         eval_time: 3m
         exp_alerts:
@@ -809,7 +809,7 @@ tests:
             exp_annotations:
               summary: 'Broker b1 cannot reach broker b2'
               description: '`evenkeel broker list` shows the address and the reason. Check the network between the two.'
-              runbook_url: docs/guides/troubleshooting.md#brokers-cannot-reach-each-other
+              runbook_url: docs/guides/health.md#links
 
   - name: the certificate of broker b1 expires within 14 days
     interval: 1m
@@ -825,7 +825,7 @@ tests:
             exp_annotations:
               summary: 'The certificate of broker b1 expires within 14 days'
               description: 'Renew it. The broker loads the new one without a restart.'
-              runbook_url: docs/guides/secure.md#renew-a-certificate
+              runbook_url: docs/guides/health.md#certificates
 
   - name: the certificate of broker b1 expires within two days, or has expired
     interval: 1m
@@ -841,4 +841,4 @@ tests:
             exp_annotations:
               summary: 'The certificate of broker b1 expires within two days, or has expired'
               description: 'Renew it now. Clients and followers cannot connect to a broker whose certificate has expired.'
-              runbook_url: docs/guides/secure.md#renew-a-certificate
+              runbook_url: docs/guides/health.md#certificates

@@ -122,7 +122,7 @@ const TEXTS: Record<ErrorCode, readonly [meaning: string, remedy: string]> = {
   newer_format: ['A newer release has written this directory or file.', 'Use that release or a later one.'],
   corrupt: [
     'Stored data or a backup is damaged.',
-    'Keep the files. [Replace a node](../guides/deploy.md#change-the-nodes), start a broker on an empty directory, or use another backup. If the broker had the only copy in sync of a shard, [adopt another](../guides/brokers.md#a-broker-died).',
+    'Keep the files. [Replace a node](../guides/deploy.md#change-the-nodes), start a broker on an empty directory, or use another backup. If the broker had the only copy in sync of a shard, [adopt another](../guides/health.md#a-broker-died).',
   ],
   disk_failed: [
     'The files of a node or broker can no longer be written, or are gone.',

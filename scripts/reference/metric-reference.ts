@@ -1,6 +1,7 @@
 import { posix } from 'node:path';
 import { parse } from 'yaml';
 import { LOOP_DELAY, METRICS, type Described } from '../../src/metrics/index.ts';
+import { CHECKS, sectionOf, type CheckName } from '../../src/health/table.ts';
 import { readPage, table } from './pages.ts';
 
 /** A label with more values than this is shown by its name alone. */
@@ -44,4 +45,12 @@ export function alerts(): string {
     return [`[\`${alert}\`](${guide})`, labels.severity, after, summary, annotations.description];
   });
   return table(['alert', 'severity', 'after', 'meaning', 'what to do'], rows);
+}
+
+export function checkAlerts(): string {
+  const rows = (Object.keys(CHECKS) as CheckName[]).map((name) => [
+    `[\`${name}\`](../guides/health.md#${sectionOf(name)})`,
+    CHECKS[name].alerts.map((alert) => `\`${alert}\``).join(', ') || 'none',
+  ]);
+  return table(['check', 'alerts'], rows);
 }

@@ -4,7 +4,7 @@ import { SERVICE_ADDRESS, shareAddress } from '../protocol/index.ts';
 import type { BrokerRow } from '../state/index.ts';
 import { fact } from './facts.ts';
 import type { Observed } from './service.ts';
-import type { Finding } from './table.ts';
+import type { Finding } from './check.ts';
 
 /**
  * A worker that registered less than this long ago is not checked, in ms. It may have the port of a

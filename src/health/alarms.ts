@@ -5,7 +5,7 @@ import { firstLines } from '../platform/text/lists.ts';
 import type { StateView } from '../state/index.ts';
 import { durationText } from '../views/duration.ts';
 import { fact, type Fact } from './facts.ts';
-import type { Finding } from './table.ts';
+import type { Finding } from './check.ts';
 
 /** An alarm is overdue once it has been waiting or running for this long, ms. */
 const OVERDUE_MS = 60_000;

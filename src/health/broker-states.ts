@@ -3,9 +3,9 @@ import { evictionProblem } from '../command/index.ts';
 import type { Concerns } from '../node/index.ts';
 import { firstLines } from '../platform/text/lists.ts';
 import type { StateView } from '../state/index.ts';
+import { diskState } from '../views/broker-state.ts';
 import { fact, type Fact } from './facts.ts';
-import { fullBrokers } from './space.ts';
-import type { Finding } from './table.ts';
+import type { Finding } from './check.ts';
 
 /** The most brokers named in one line. */
 const MAX_NAMED = 5;
@@ -17,8 +17,7 @@ const HARMLESS: ReadonlySet<string> = new Set(['broker_stopping', 'broker_checki
 export function brokerStateChecks(state: StateView, concerns: Concerns | null): Finding[] {
   const brokers = [...state.brokers.values()].sort((a, b) => compareStrings(a.id, b.id));
   const nowMs = concerns?.nowMs ?? state.timeMs;
-  // A full disk is reported as slow, and the check `space` names it.
-  const full = fullBrokers(concerns?.vitals);
+  const space = new Map(concerns?.vitals?.map(({ broker, diskSpace }) => [broker, diskSpace]));
   const found: Record<'evicted' | 'unresponsive' | 'storage' | 'stopping', [Fact, string][]> = {
     evicted: brokers
       .filter(({ evicted }) => evicted !== undefined)
@@ -32,7 +31,9 @@ export function brokerStateChecks(state: StateView, concerns: Concerns | null): 
     ]),
     storage: [
       ...brokers
-        .filter(({ id, disk }) => disk === 'failed' || (disk === 'slow' && !full.has(id)))
+        .map((row) => ({ id: row.id, disk: diskState({ ...row, diskSpace: space.get(row.id) }) }))
+        // The check `space` names a disk that is full or low.
+        .filter(({ disk }) => disk === 'failed' || disk === 'slow')
         .map(({ id, disk }): [Fact, string] => [
           fact('broker_disk', { broker: id, disk }),
           `${id} reports a ${disk} disk and gets no leaderships: check the disk`,

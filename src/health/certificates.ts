@@ -3,7 +3,7 @@ import { EvenkeelError } from '../errors.ts';
 import type { Concerns, ControlNode } from '../node/index.ts';
 import { firstLines } from '../platform/text/lists.ts';
 import { fact } from './facts.ts';
-import type { Finding } from './table.ts';
+import type { Finding } from './check.ts';
 
 /** The most brokers named in one line. The certificates of many brokers often expire together. */
 const MAX_BROKERS_NAMED = 5;

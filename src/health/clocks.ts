@@ -1,7 +1,7 @@
 import type { ClockStatus } from '../node/index.ts';
 import { durationText } from '../views/duration.ts';
 import { fact } from './facts.ts';
-import type { Finding } from './table.ts';
+import type { Finding } from './check.ts';
 
 /** Returns a check that fails while the wall clock of a member differs from those of the others. */
 export function clockChecks({ wrong, offsetsMs, isConfirmed }: ClockStatus, self: string): Finding[] {

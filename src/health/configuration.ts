@@ -4,7 +4,7 @@ import { EvenkeelError } from '../errors.ts';
 import type { ControlNode } from '../node/index.ts';
 import { firstLines } from '../platform/text/lists.ts';
 import { fact } from './facts.ts';
-import type { Finding } from './table.ts';
+import type { Finding } from './check.ts';
 
 /** A rolling restart starts a node at least this often, ms. A difference that outlasts it is no longer being changed. */
 const ROLLING_RESTART_MS = 600_000;

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { EvenkeelError } from '../errors.ts';
 import type { ControlNode, CpuStatus } from '../node/index.ts';
 import { fact } from './facts.ts';
-import type { Finding } from './table.ts';
+import type { Finding } from './check.ts';
 
 const cpuStatus = z.object({ latePart: z.number(), isShort: z.boolean() }) satisfies z.ZodType<CpuStatus>;
 

@@ -4,7 +4,7 @@ import { firstOf } from '../platform/text/lists.ts';
 import { serviceReleaseText } from '../views/deploys.ts';
 import { fact } from './facts.ts';
 import type { Observed } from './service.ts';
-import type { Finding } from './table.ts';
+import type { Finding } from './check.ts';
 
 /**
  * Returns a check that fails while a worker is damped for a crash loop, even if other workers serve all

@@ -1,6 +1,6 @@
 import type { MemberRow } from './member-status.ts';
 import { fact } from './facts.ts';
-import type { Finding } from './table.ts';
+import type { Finding } from './check.ts';
 
 /** The fingerprints of a member's state. */
 export type MemberHashes = Pick<MemberRow, 'id' | 'appliedIndex' | 'stateHash' | 'hashAt'>;

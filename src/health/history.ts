@@ -8,7 +8,7 @@ import { refusedStores, type RefusedStore } from '../views/records-aside.ts';
 import { fact } from './facts.ts';
 import { keptChecks } from './kept.ts';
 import { restoreChecks } from './restore.ts';
-import type { Finding } from './table.ts';
+import type { Finding } from './check.ts';
 
 /** The most brokers named in the line. */
 const MAX_NAMED = 3;

@@ -8,4 +8,5 @@ export {
   type MemberRow,
 } from './member-status.ts';
 export { failingChecks, SCRAPED_CHECKS } from './scraped.ts';
-export { checkSchema, type CheckName, type HealthCheck } from './table.ts';
+export { checkSchema, type HealthCheck } from './check.ts';
+export type { CheckName } from './table.ts';

@@ -4,7 +4,7 @@ import { firstLines } from '../platform/text/lists.ts';
 import { assignmentWithId, type StateView } from '../state/index.ts';
 import { keptStores, refusedStores, type KeptOnStore } from '../views/records-aside.ts';
 import { fact } from './facts.ts';
-import type { Finding } from './table.ts';
+import type { Finding } from './check.ts';
 
 const MAX_NAMED = 5;
 

@@ -1,7 +1,7 @@
 import type { BrokenLink, LosingCopies } from '../node/index.ts';
 import { counted } from '../platform/text/counted.ts';
 import { fact } from './facts.ts';
-import type { Finding } from './table.ts';
+import type { Finding } from './check.ts';
 
 /** Returns a failed check while copies fall further behind, and otherwise none. */
 export function lagChecks(losing: LosingCopies | undefined): Finding[] {

@@ -12,7 +12,8 @@ import { crashChecks } from './crashes.ts';
 import { requestChecks } from './requests.ts';
 import { serviceChecks, type Observed } from './service.ts';
 import { copiesCheck } from './shards.ts';
-import type { Finding } from './table.ts';
+import type { Finding } from './check.ts';
+import { CHECKS } from './table.ts';
 
 /**
  * Returns the health checks for the resources in a scope. `isCurrent` says whether this node has caught up
@@ -40,7 +41,7 @@ export async function limitedChecks(
         ...note,
         ok: false,
         unknown: true,
-        guide: 'secure',
+        title: CHECKS.scope.title,
         detail: `${note.detail}, and no such resource exists`,
       },
     ];

@@ -4,7 +4,7 @@ import { firstLines, firstOf } from '../platform/text/lists.ts';
 import type { StateView } from '../state/index.ts';
 import { linkLines } from '../protocol/index.ts';
 import { fact } from './facts.ts';
-import type { Finding } from './table.ts';
+import type { Finding } from './check.ts';
 
 const MAX_LINES = 5;
 

@@ -2,7 +2,7 @@ import { loadText } from '../../placement/layout/index.ts';
 import { counted } from '../platform/text/counted.ts';
 import type { LoadFigures } from '../views/index.ts';
 import { fact } from './facts.ts';
-import type { Finding } from './table.ts';
+import type { Finding } from './check.ts';
 
 /**
  * Returns a check that fails while a broker is overloaded, whether or not the policy balances load. It names

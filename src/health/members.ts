@@ -6,7 +6,7 @@ import { durationText } from '../views/index.ts';
 import type { MemberRow } from './member-status.ts';
 import { fact } from './facts.ts';
 import { differingState } from './hashes.ts';
-import type { Finding } from './table.ts';
+import type { Finding } from './check.ts';
 
 /** The check of the state's size fails when the state fills more than this percentage of its limit. */
 const MAX_STATE_PERCENT = 80;
@@ -72,6 +72,10 @@ function leaderCheck(node: ControlNode, members: readonly MemberRow[]): Finding 
   const reached = voters.filter(({ role }) => role !== 'unreachable').length;
   const needed = Math.floor(voters.length / 2) + 1;
   const noLeader = `no Raft leader in term ${term}`;
+  // Only exclusive resources need the nodes to be served.
+  const resources = [...node.state.resources.values()];
+  const goesOn = resources.length > 0 && resources.every(({ exclusive }) => exclusive === false);
+  const level = goesOn && ({ level: 'risk' } as const);
   if (reached < needed) {
     const detail =
       `${leaderId === null ? noLeader : 'no quorum'}: ${node.nodeId} reaches ${reached} of ${voters.length} voters, and a quorum is ${needed}; ` +
@@ -80,7 +84,7 @@ function leaderCheck(node: ControlNode, members: readonly MemberRow[]): Finding 
       name,
       ok: false,
       detail,
-      guide: 'backup',
+      ...level,
       facts: [fact('voters_unreached', { reached, voters: voters.length })],
     };
   }
@@ -89,6 +93,7 @@ function leaderCheck(node: ControlNode, members: readonly MemberRow[]): Finding 
     name,
     ok: false,
     detail: `${noLeader}; if no election ends soon, read the logs of the members`,
+    ...level,
     facts: [fact('no_leader', { term })],
   };
 }
@@ -175,7 +180,7 @@ function disksCheck(disks: ReadonlyMap<string, DiskStatus>, members: readonly Me
     detail: ok
       ? exceptUnreached('disks have free space and sync in time', members)
       : [...losses, ...problems.sort()].join('; '),
-    ...(losses.length > 0 && { guide: 'backup', command: 'evenkeel backup evenkeel.backup' }),
+    ...(losses.length > 0 && { command: 'evenkeel backup evenkeel.backup' }),
     facts: [...disks].flatMap(([member, disk]) => [
       ...(disk.lost === undefined ? [] : [fact('files_lost', { member })]),
       ...(disk.nearlyFull ? [fact('disk_nearly_full', { member, ...disk })] : []),

@@ -2,10 +2,10 @@ import type { Clock } from '../platform/clock.ts';
 import { compareStrings, hasWorkerLabel, isServing } from '../../placement/model/index.ts';
 import type { Concerns } from '../node/index.ts';
 import type { StateView } from '../state/index.ts';
-import { countLoads, emptyLoad, ledAloneText, modeLines, stopObstacles } from '../views/index.ts';
+import { countLoads, drainLines, emptyLoad, ledAloneText, modeLines, stopObstacles } from '../views/index.ts';
 import { firstLines } from '../platform/text/lists.ts';
 import { fact, type Fact } from './facts.ts';
-import type { Finding } from './table.ts';
+import type { Finding } from './check.ts';
 
 /** The most findings in one check. */
 const MAX_LINES = 5;
@@ -31,6 +31,7 @@ export async function modeChecks(
     const { id, maxShards, maintenance, registered } = broker;
     const { copies, ledAlone } = loads.get(id) ?? emptyLoad();
     const isGoneWorker = hasWorkerLabel(broker.labels) && !isServing(broker);
+    modes.push(...drainLines(broker, copies).map((detail) => ({ ok: true, detail })));
     if (!isGoneWorker || (maintenance ?? broker.cordon) !== undefined)
       modes.push(...modeLines(broker, nowMs).map((detail) => ({ ok: true, detail })));
     // Each search for obstacles visits every shard, so the searches stop once the check has no room for more

@@ -6,7 +6,7 @@ import { firstLines, firstOf } from '../platform/text/lists.ts';
 import type { BrokerRow, StateView } from '../state/index.ts';
 import { durationText } from '../views/index.ts';
 import { fact, type Fact } from './facts.ts';
-import type { Finding } from './table.ts';
+import type { Finding } from './check.ts';
 
 const MAX_LINES = 4;
 

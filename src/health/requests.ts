@@ -6,7 +6,7 @@ import { serviceReleaseText } from '../views/deploys.ts';
 import { fact } from './facts.ts';
 import { keyLoadLines } from './key-loads.ts';
 import type { Observed } from './service.ts';
-import type { Finding } from './table.ts';
+import type { Finding } from './check.ts';
 
 /** Fails while an owner is unreachable, a worker or release fails nearly all of its requests, or keys cannot be loaded. */
 export function requestChecks({ state, observed }: Observed): Finding[] {

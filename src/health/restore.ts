@@ -4,7 +4,7 @@ import { waitsForDisks, type StateView } from '../state/index.ts';
 import { firstOf } from '../platform/text/lists.ts';
 import { durationText } from '../views/index.ts';
 import { fact } from './facts.ts';
-import type { Finding } from './table.ts';
+import type { Finding } from './check.ts';
 
 /**
  * Returns a failing check while shards wait for the disks of brokers after a restore.

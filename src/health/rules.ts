@@ -1,7 +1,7 @@
 import { tradeSentences, type RulesRow, type ZoneBreach } from '../views/index.ts';
 import { firstLines } from '../platform/text/lists.ts';
 import { fact } from './facts.ts';
-import type { Finding } from './table.ts';
+import type { Finding } from './check.ts';
 import type { ZoneFigures } from '../../placement/layout/index.ts';
 import { counted } from '../platform/text/counted.ts';
 
@@ -47,7 +47,7 @@ export function zoneChecks(breaches: readonly ZoneBreach[] | null, figures: Zone
         name: 'zones',
         ok: true,
         isNote: note !== '',
-        ...(note !== '' && { command: 'evenkeel placement levels' }),
+        ...(note !== '' && { command: 'evenkeel placement levels', view: 'balance' }),
         detail: `every shard keeps its zone policy${note}`,
       },
     ];

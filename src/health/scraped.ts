@@ -5,28 +5,13 @@ import type { Conditions } from '../views/index.ts';
 import { differingState, type MemberHashes } from './hashes.ts';
 import { restoreChecks } from './restore.ts';
 import { askConcerns, stateChecks } from './state.ts';
-import type { CheckName } from './table.ts';
+import { CHECKS, type CheckName } from './table.ts';
 import { tokenChecks } from './tokens.ts';
 import { twinChecks } from './twins.ts';
 
-/** The checks that a scrape runs. The results of all others can be read from other metrics. */
-export const SCRAPED_CHECKS: readonly CheckName[] = [
-  'twins',
-  'hashes',
-  'tokens',
-  'restore',
-  'lag',
-  'unresponsive',
-  'workers',
-  'addresses',
-  'crashes',
-  'requests',
-  'alarms',
-  'moves',
-  'placement',
-  'zones',
-  'constraints',
-];
+export const SCRAPED_CHECKS: readonly CheckName[] = (Object.keys(CHECKS) as CheckName[]).filter(
+  (name) => 'isScraped' in CHECKS[name],
+);
 
 /** What a scrape has gathered already. */
 interface Gathered {

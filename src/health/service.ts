@@ -19,7 +19,7 @@ import { causeText } from '../views/condition-text.ts';
 import { deployText, listDeploys, listTrials, serviceReleaseText, trialText } from '../views/deploys.ts';
 import { durationText } from '../views/index.ts';
 import { fact } from './facts.ts';
-import type { Finding } from './table.ts';
+import type { Finding } from './check.ts';
 
 const MAX_LINES = 5;
 
@@ -100,6 +100,8 @@ export function serviceChecks(
   const deploy: Finding = {
     name: 'deploy',
     ok: true,
+    ...(trials.length > 0 && { title: 'A new release has not served a shard yet' }),
+    level: trials.some(({ damped }) => damped > 0) ? 'risk' : 'planned',
     detail: firstLines([...trials.map(trialText), ...deploys.map(deployText)], MAX_LINES).join('; '),
     facts: [
       ...trials.map((row) => fact('release_untried', row)),
@@ -125,11 +127,14 @@ function leadersCheck(counts: readonly CauseCount[], state: Rows): Finding {
     ...(unknown.length > 0 ? [`${counted(sum(unknown), 'shard')} may not be served`] : []),
     ...describeCauses([...unserved, ...unknown], state),
   ];
+  const parked = unserved.find(({ cause }) => cause === 'parked');
   const all = among('unwanted').length === 0 ? 'every shard' : 'every shard that is wanted';
   return {
     name: 'leaders',
     ok: unserved.length + unknown.length === 0,
-    ...(unserved.length === 0 && unknown.length > 0 && { unknown: true }),
+    ...(unserved.length === 0 &&
+      unknown.length > 0 && { unknown: true, title: `${counted(sum(unknown), 'shard')} may not be served` }),
+    remedy: parked && `evenkeel shard resume ${parked.shard}`,
     detail: parts.join('; ') || `${all} has a serving leader`,
     shards: sum(unserved.length > 0 ? unserved : unknown),
     facts: [...unserved, ...unknown].map(factOf),
@@ -218,10 +223,12 @@ function describeCauses(counts: readonly CauseCount[], state: Advised): string[]
       first.broker && `on ${first.broker}${maintenanceText(state.brokers.get(first.broker))}`,
       first.forMs !== null && `for ${durationText(first.forMs)}`,
     ].filter(Boolean);
+    const resources = [...new Set(same.map(({ resource }) => resource))].sort(compareStrings);
+    const among = resources.length > 1 ? ` of ${firstOf(resources)}` : '';
     const subject =
       first.shard +
       (where.length > 0 ? ` (${where.join(', ')})` : '') +
-      (sum(same) > 1 ? `, like ${sum(same) - 1} more` : '');
+      (sum(same) > 1 ? `, like ${sum(same) - 1} more${among}` : '');
     return [subject, causeText(first), ADVICE[first.cause]?.(first, state) ?? []].flat().join(': ');
   });
   return firstLines(lines, MAX_LINES);

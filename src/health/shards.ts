@@ -43,7 +43,7 @@ import { modeChecks } from './modes.ts';
 import { serviceChecks } from './service.ts';
 import { fullBrokers, spaceChecks } from './space.ts';
 import { stopChecks } from './stops.ts';
-import type { Finding } from './table.ts';
+import type { Finding } from './check.ts';
 
 /** How many failed moves in a row of one shard count as a problem. */
 const FAILING_MOVES = 2;
@@ -144,7 +144,8 @@ export function copiesCheck(
     ({ id, labels }) => (loads.get(id)?.outOfSync ?? 0) > 0 && !hasWorkerLabel(labels),
   );
   const parts = [`${shardsText(short)} with too few in-sync copies`];
-  if (waiting > 0) return { name, ok: false, detail: `${parts[0]}; ${waiting} of them ${WAITING}`, facts };
+  if (waiting > 0)
+    return { name, ok: false, detail: `${parts[0]}; ${waiting} of them ${WAITING}`, shards: short, facts };
   const others = behind.filter(({ id }) => !broken.some(({ from }) => from === id));
   if (others.length < behind.length) parts.push('some copies cannot reach their leader: see the check links');
   if (others.length > 0) parts.push(firstOf(others.map(absenceText)));
@@ -311,7 +312,13 @@ function pausedCheck(state: StateView, unbalancedResources: number): Finding {
   if (waiting.length === 0)
     return { name, ok: true, isNote: true, detail: 'placement is paused, and no work waits for it' };
   const detail = `placement is paused; run evenkeel placement resume to ${waiting.join('; ')}`;
-  return { name, ok: false, detail, facts: [fact('placement_paused', {})] };
+  return {
+    name,
+    ok: false,
+    detail,
+    remedy: 'evenkeel placement resume',
+    facts: [fact('placement_paused', {})],
+  };
 }
 
 /** Reports a planner in trouble, and shards that wait until an operator provides free capacity or a broker. */
@@ -351,6 +358,10 @@ function placementCheck(concerns: Concerns | string, waiting: number): Finding {
       name,
       ok: true,
       detail: `optional moves (${moves}) wait for evenkeel placement approve ${layout}`,
+      title: 'Moves wait for approval',
+      level: 'planned',
+      command: 'evenkeel placement plan',
+      remedy: `evenkeel placement approve ${layout}`,
       facts: [fact('awaits_approval', { layout, moves })],
     };
   }

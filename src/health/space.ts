@@ -2,7 +2,7 @@ import type { BrokerVitals } from '../node/index.ts';
 import { bytesText } from '../platform/text/byte-sizes.ts';
 import { firstLines } from '../platform/text/lists.ts';
 import { fact } from './facts.ts';
-import type { Finding } from './table.ts';
+import type { Finding } from './check.ts';
 
 const MAX_NAMED = 5;
 const ADVICE = 'enlarge the disk, or delete records by a lower --max-shard-size or --keep-dropped';

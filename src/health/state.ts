@@ -15,7 +15,7 @@ import { nameChecks } from './names.ts';
 import { requestChecks } from './requests.ts';
 import { rulesChecks, zoneChecks } from './rules.ts';
 import { shardChecks } from './shards.ts';
-import type { Finding } from './table.ts';
+import type { Finding } from './check.ts';
 import { withoutUnwanted } from './unwanted.ts';
 
 /** Judges shards and brokers by this node's state, which must be current. */

@@ -2,7 +2,7 @@ import { stopText } from '../../placement/model/index.ts';
 import type { Concerns } from '../node/index.ts';
 import { firstLines } from '../platform/text/lists.ts';
 import { fact } from './facts.ts';
-import type { Finding } from './table.ts';
+import type { Finding } from './check.ts';
 
 const MAX_NAMED = 5;
 

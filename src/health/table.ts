@@ -1,5 +1,5 @@
-import * as z from 'zod';
-import { factSchema, type Fact } from './facts.ts';
+// Each check of `cluster health` has one entry here, and one section in docs/guides/health.md.
+import { counted } from '../platform/text/counted.ts';
 
 /**
  * What it means that a check fails, the worst first.
@@ -8,18 +8,34 @@ import { factSchema, type Fact } from './facts.ts';
  * - `risk`: clients are served, but records or the next failure are not covered
  * - `planned`: work that an operator has asked for is under way, or waits
  */
-const SEVERITIES = ['outage', 'risk', 'planned'] as const;
+export const SEVERITIES = ['outage', 'risk', 'planned'] as const;
 
-interface CheckRow {
+/** The views of the console that a check can lead to. */
+export const VIEWS = [
+  'nodes',
+  'affected',
+  'unhealthy',
+  'brokers',
+  'workers',
+  'load',
+  'balance',
+  'plan',
+] as const;
+
+export interface CheckRow {
+  /** What a failure is called. A function gets the number of shards that the failure is about. */
+  readonly title: string | ((shards: number) => string);
+  /** What the check is called if it passes with a note, where `title` would be untrue then. */
+  readonly noteTitle?: string;
   readonly severity: (typeof SEVERITIES)[number];
-  /** The name of a page in `docs/guides/`. */
-  readonly guide: string;
   /** A read-only command that shows more about the problem. */
   readonly command: string;
+  readonly view?: (typeof VIEWS)[number];
+  /** The shipped alerts that fire while it fails. A check that never fails has none. */
+  readonly alerts: readonly string[];
+  /** Whether a scrape runs the check. The results of all others can be read from other metrics. */
+  readonly isScraped?: true;
 }
-
-/** The most findings of one check in an answer. */
-const MAX_FACTS = 20;
 
 const STATUS = 'evenkeel cluster status';
 const SHARDS = 'evenkeel shard list --unhealthy';
@@ -30,55 +46,353 @@ const PLAN = 'evenkeel placement plan';
 /** Every check of `cluster health`. */
 export const CHECKS = {
   // This check appears only for limited credentials.
-  scope: { severity: 'planned', guide: 'secure', command: 'evenkeel resource list' },
+  scope: {
+    title: 'Your credentials cover no resource',
+    severity: 'planned',
+    command: 'evenkeel resource list',
+    // It describes the credentials of the caller, and not the cluster.
+    alerts: [],
+  },
   // These checks are about the nodes.
-  leader: { severity: 'outage', guide: 'troubleshooting', command: STATUS },
-  twins: { severity: 'outage', guide: 'recovery', command: STATUS },
-  members: { severity: 'risk', guide: 'deploy', command: STATUS },
-  directories: { severity: 'risk', guide: 'backup', command: STATUS },
-  disks: { severity: 'risk', guide: 'deploy', command: STATUS },
-  cpu: { severity: 'risk', guide: 'deploy', command: STATUS },
-  configuration: { severity: 'risk', guide: 'deploy', command: STATUS },
-  clocks: { severity: 'risk', guide: 'deploy', command: STATUS },
-  hashes: { severity: 'risk', guide: 'troubleshooting', command: STATUS },
-  stateSize: { severity: 'risk', guide: 'troubleshooting', command: STATUS },
-  certificates: { severity: 'risk', guide: 'secure', command: STATUS },
-  tokens: { severity: 'risk', guide: 'secure', command: 'evenkeel security token list' },
-  versions: { severity: 'planned', guide: 'upgrade', command: 'evenkeel cluster version' },
-  epochs: { severity: 'planned', guide: 'upgrade', command: 'evenkeel cluster epochs' },
+  leader: {
+    title: 'The nodes have no leader',
+    severity: 'outage',
+    command: STATUS,
+    view: 'nodes',
+    alerts: ['EvenkeelNoLeader', 'EvenkeelClusterDown', 'EvenkeelLeaderFlapping'],
+  },
+  twins: {
+    title: 'Two clusters have the same id',
+    severity: 'outage',
+    command: STATUS,
+    view: 'nodes',
+    alerts: ['EvenkeelTwinCluster'],
+    isScraped: true,
+  },
+  members: {
+    title: 'A node needs attention',
+    severity: 'risk',
+    command: STATUS,
+    view: 'nodes',
+    alerts: ['EvenkeelNodeDown', 'EvenkeelNodeBehind', 'EvenkeelMemberNotScraped'],
+  },
+  directories: {
+    title: "A node's data directory needs attention",
+    severity: 'risk',
+    command: STATUS,
+    view: 'nodes',
+    alerts: ['EvenkeelMemberLost'],
+  },
+  disks: {
+    title: "A node's disk needs attention",
+    severity: 'risk',
+    command: STATUS,
+    view: 'nodes',
+    alerts: ['EvenkeelDiskNearlyFull', 'EvenkeelDiskSlow', 'EvenkeelFilesLost'],
+  },
+  cpu: {
+    title: 'The nodes lack CPU',
+    severity: 'risk',
+    command: STATUS,
+    view: 'nodes',
+    alerts: ['EvenkeelNodeLacksCpu'],
+  },
+  configuration: {
+    title: "The nodes' settings differ",
+    severity: 'risk',
+    command: STATUS,
+    view: 'nodes',
+    // The nodes compare their settings only when health is asked.
+    alerts: [],
+  },
+  clocks: {
+    title: "The nodes' clocks differ",
+    severity: 'risk',
+    command: STATUS,
+    view: 'nodes',
+    alerts: ['EvenkeelClockDiffers'],
+  },
+  hashes: {
+    title: 'The nodes disagree about the state',
+    severity: 'risk',
+    command: STATUS,
+    view: 'nodes',
+    alerts: ['EvenkeelStatesDiffer'],
+    isScraped: true,
+  },
+  stateSize: {
+    title: 'The state is near its limit',
+    severity: 'risk',
+    command: STATUS,
+    alerts: ['EvenkeelStateNearlyFull'],
+  },
+  certificates: {
+    title: 'A certificate needs attention',
+    severity: 'risk',
+    command: STATUS,
+    view: 'nodes',
+    alerts: [
+      'EvenkeelCertificateExpiresSoon',
+      'EvenkeelCertificateExpiresNow',
+      'EvenkeelCertificateFilesUnusable',
+      'EvenkeelBrokerCertificateExpiresSoon',
+      'EvenkeelBrokerCertificateExpiresNow',
+    ],
+  },
+  tokens: {
+    title: 'A token needs attention',
+    severity: 'risk',
+    command: 'evenkeel security token list',
+    alerts: ['EvenkeelTokenExpiresSoon'],
+    isScraped: true,
+  },
+  versions: {
+    title: 'An upgrade is not finished',
+    severity: 'planned',
+    command: 'evenkeel cluster version',
+    view: 'nodes',
+    alerts: [],
+  },
+  epochs: {
+    title: 'Epochs stay small until you agree',
+    severity: 'planned',
+    command: 'evenkeel cluster epochs',
+    view: 'nodes',
+    alerts: [],
+  },
   // These checks are about the records.
-  history: { severity: 'outage', guide: 'recovery', command: BROKERS },
-  restore: { severity: 'outage', guide: 'backup', command: SHARDS },
-  kept: { severity: 'risk', guide: 'recovery', command: BROKERS },
-  leaders: { severity: 'outage', guide: 'troubleshooting', command: SHARDS },
-  appends: { severity: 'outage', guide: 'troubleshooting', command: SHARDS },
-  copies: { severity: 'risk', guide: 'brokers', command: SHARDS },
-  lag: { severity: 'risk', guide: 'rebalancing', command: SHARDS },
+  history: {
+    title: 'Brokers know a newer history than the nodes',
+    severity: 'outage',
+    command: BROKERS,
+    view: 'brokers',
+    alerts: ['EvenkeelBrokersRefused'],
+  },
+  restore: {
+    title: 'The restore is not finished',
+    severity: 'outage',
+    command: SHARDS,
+    view: 'unhealthy',
+    alerts: ['EvenkeelRestoreUnfinished'],
+    isScraped: true,
+  },
+  kept: {
+    title: 'Some records are set aside',
+    severity: 'risk',
+    command: BROKERS,
+    view: 'brokers',
+    alerts: ['EvenkeelRecordsKeptAside'],
+  },
+  leaders: {
+    title: (n) => `${counted(n, 'shard is', 'shards are')} not served`,
+    severity: 'outage',
+    command: SHARDS,
+    view: 'affected',
+    alerts: ['EvenkeelShardsUnserved', 'EvenkeelShardsInDoubt', 'EvenkeelHandOverStuck'],
+  },
+  appends: {
+    title: (n) => `${counted(n, 'shard refuses', 'shards refuse')} appends`,
+    severity: 'outage',
+    command: SHARDS,
+    view: 'affected',
+    alerts: ['EvenkeelBelowMinInSync', 'EvenkeelAppendsStall'],
+  },
+  copies: {
+    title: (n) => `${counted(n, 'shard lacks', 'shards lack')} a copy`,
+    severity: 'risk',
+    command: SHARDS,
+    view: 'unhealthy',
+    alerts: ['EvenkeelUnderReplicated'],
+  },
+  lag: {
+    title: 'Copies fall further behind',
+    severity: 'risk',
+    command: SHARDS,
+    view: 'unhealthy',
+    alerts: ['EvenkeelCopiesLoseGround'],
+    isScraped: true,
+  },
   // These checks are about the brokers.
-  brokers: { severity: 'risk', guide: 'brokers', command: BROKERS },
-  links: { severity: 'risk', guide: 'troubleshooting', command: BROKERS },
-  names: { severity: 'risk', guide: 'troubleshooting', command: BROKERS },
-  evicted: { severity: 'risk', guide: 'brokers', command: BROKERS },
-  unresponsive: { severity: 'outage', guide: 'brokers', command: BROKERS },
-  workers: { severity: 'risk', guide: 'workers', command: BROKERS },
-  addresses: { severity: 'outage', guide: 'workers', command: BROKERS },
-  crashes: { severity: 'risk', guide: 'workers', command: BROKERS },
-  requests: { severity: 'outage', guide: 'workers', command: BROKERS },
-  alarms: { severity: 'risk', guide: 'stores', command: BROKERS },
-  storage: { severity: 'risk', guide: 'brokers', command: BROKERS },
-  space: { severity: 'risk', guide: 'brokers', command: BROKERS },
-  stopping: { severity: 'planned', guide: 'brokers', command: BROKERS },
-  modes: { severity: 'risk', guide: 'brokers', command: BROKERS },
-  settings: { severity: 'risk', guide: 'brokers', command: BROKERS },
-  deploy: { severity: 'planned', guide: 'workers', command: BROKERS },
-  load: { severity: 'risk', guide: 'load', command: 'evenkeel placement levels --by load' },
+  brokers: {
+    title: 'Not every broker is up',
+    severity: 'risk',
+    command: BROKERS,
+    view: 'brokers',
+    alerts: ['EvenkeelBrokerDown'],
+  },
+  links: {
+    title: 'Brokers cannot reach each other',
+    noteTitle: 'Brokers that share no shard cannot reach each other',
+    severity: 'risk',
+    command: BROKERS,
+    view: 'brokers',
+    alerts: ['EvenkeelBrokerUnreachable', 'EvenkeelBrokerLinkBroken'],
+  },
+  names: {
+    title: 'A zone or an id may be a mistake',
+    severity: 'risk',
+    command: BROKERS,
+    view: 'brokers',
+    alerts: [],
+  },
+  evicted: {
+    title: 'A broker is evicted',
+    severity: 'risk',
+    command: BROKERS,
+    view: 'brokers',
+    alerts: ['EvenkeelBrokerEvicted'],
+  },
+  unresponsive: {
+    title: 'A broker does not respond',
+    severity: 'outage',
+    command: BROKERS,
+    view: 'brokers',
+    alerts: ['EvenkeelBrokerUnresponsive'],
+    isScraped: true,
+  },
+  workers: {
+    title: 'Workers have crashed, or their handlers fail',
+    severity: 'risk',
+    command: BROKERS,
+    view: 'workers',
+    alerts: ['EvenkeelWorkersFail'],
+    isScraped: true,
+  },
+  addresses: {
+    title: 'Workers share an address',
+    severity: 'outage',
+    command: BROKERS,
+    view: 'workers',
+    alerts: ['EvenkeelWorkersShareAddress'],
+    isScraped: true,
+  },
+  crashes: {
+    title: 'Workers keep crashing',
+    severity: 'risk',
+    command: BROKERS,
+    view: 'workers',
+    alerts: ['EvenkeelWorkersCrash'],
+    isScraped: true,
+  },
+  requests: {
+    title: 'Requests fail',
+    noteTitle: 'A worker has had trouble with its store',
+    severity: 'outage',
+    command: BROKERS,
+    view: 'workers',
+    alerts: ['EvenkeelRequestsFail'],
+    isScraped: true,
+  },
+  alarms: {
+    title: 'Alarms are overdue',
+    noteTitle: 'Alarms fail, but none is overdue',
+    severity: 'risk',
+    command: BROKERS,
+    view: 'workers',
+    alerts: ['EvenkeelAlarmsOverdue'],
+    isScraped: true,
+  },
+  storage: {
+    title: "A broker's disk is slow or has failed",
+    noteTitle: 'A broker checks its records',
+    severity: 'risk',
+    command: BROKERS,
+    view: 'brokers',
+    alerts: ['EvenkeelBrokerDiskUnhealthy'],
+  },
+  space: {
+    title: 'A broker is short of disk space',
+    severity: 'risk',
+    command: BROKERS,
+    view: 'brokers',
+    alerts: ['EvenkeelBrokerDiskLow', 'EvenkeelBrokerDiskFull'],
+  },
+  stopping: {
+    title: 'A broker is stopping',
+    severity: 'planned',
+    command: BROKERS,
+    view: 'brokers',
+    alerts: [],
+  },
+  modes: {
+    title: 'A broker in maintenance cannot stop yet',
+    noteTitle: 'A broker is draining, cordoned, damped or in maintenance',
+    severity: 'risk',
+    command: BROKERS,
+    view: 'brokers',
+    // Nothing is harmed while the broker runs, and other alerts cover its stop.
+    alerts: [],
+  },
+  settings: {
+    title: 'A broker is over its cap',
+    severity: 'risk',
+    command: BROKERS,
+    view: 'brokers',
+    alerts: ['EvenkeelBrokerOverCap'],
+  },
+  deploy: {
+    title: 'A deploy is under way',
+    severity: 'planned',
+    command: BROKERS,
+    view: 'workers',
+    alerts: [],
+  },
+  load: {
+    title: 'A broker is hot',
+    severity: 'risk',
+    command: 'evenkeel placement levels --by load',
+    view: 'load',
+    alerts: ['EvenkeelBrokerOverloaded'],
+  },
   // These checks are about placement.
-  moves: { severity: 'risk', guide: 'rebalancing', command: 'evenkeel move list' },
-  paused: { severity: 'planned', guide: 'rebalancing', command: PLACEMENT },
-  stops: { severity: 'planned', guide: 'rebalancing', command: PLACEMENT },
-  placement: { severity: 'risk', guide: 'troubleshooting', command: PLACEMENT },
-  zones: { severity: 'risk', guide: 'zones', command: PLAN },
-  constraints: { severity: 'risk', guide: 'resources', command: PLAN },
+  moves: {
+    title: 'Moves keep failing',
+    severity: 'risk',
+    command: 'evenkeel move list',
+    view: 'plan',
+    alerts: ['EvenkeelMovesFail', 'EvenkeelDrainFailing'],
+    isScraped: true,
+  },
+  paused: {
+    title: 'Placement is paused',
+    severity: 'planned',
+    command: PLACEMENT,
+    view: 'plan',
+    alerts: ['EvenkeelLeftPaused'],
+  },
+  stops: {
+    title: 'Some moves are paused',
+    noteTitle: 'Some moves are paused or cancelled',
+    severity: 'planned',
+    command: PLACEMENT,
+    view: 'plan',
+    alerts: ['EvenkeelNeededMovesStopped'],
+  },
+  placement: {
+    title: 'Shards cannot be placed or moved',
+    severity: 'risk',
+    command: PLACEMENT,
+    view: 'plan',
+    alerts: ['EvenkeelPlacementBlocked', 'EvenkeelDrainStalled'],
+    isScraped: true,
+  },
+  zones: {
+    title: 'Copies are in too few zones',
+    noteTitle: 'The zones are uneven',
+    severity: 'risk',
+    command: PLAN,
+    view: 'plan',
+    alerts: ['EvenkeelZonePolicyBroken'],
+    isScraped: true,
+  },
+  constraints: {
+    title: 'Constraints are not met',
+    severity: 'risk',
+    command: PLAN,
+    view: 'plan',
+    alerts: ['EvenkeelConstraintsUnmet'],
+    isScraped: true,
+  },
 } as const satisfies Readonly<Record<string, CheckRow>>;
 
 export type CheckName = keyof typeof CHECKS;
@@ -93,72 +407,7 @@ export const STATE_CHECKS: readonly CheckName[] = [
   'placement',
 ];
 
-/** The result of one check. */
-export interface Finding {
-  readonly name: CheckName;
-  readonly ok: boolean;
-  readonly unknown?: true;
-  /** Whether the check is a note if it passes. By default it is if it has facts. */
-  readonly isNote?: boolean;
-  readonly detail: string;
-  /** What the check has found, as data. A check that fails has at least one fact, unless it is unknown. */
-  readonly facts?: readonly Fact[];
-  /** How many shards a failed check is about. */
-  readonly shards?: number;
-  /** Replaces the severity of the table. */
-  readonly severity?: CheckRow['severity'];
-  /** Replaces the guide of the table. */
-  readonly guide?: string;
-  /** Replaces the command of the table. People copy it, so it must hold no free text of a user. */
-  readonly command?: string;
-}
-
-export const checkSchema = z.object({
-  name: z.string().describe('a stable name of the check'),
-  ok: z.boolean().describe('whether it passed'),
-  unknown: z.literal(true).optional().describe('present if this node cannot tell; `ok` is false then'),
-  note: z
-    .literal(true)
-    .optional()
-    .describe('present if it passes, but has found something that an operator should read'),
-  detail: z.string().describe('for people: the finding, and what to do'),
-  summary: z.string().optional().describe('the same without the path of the guide, if the check fails'),
-  findings: z.array(factSchema).optional().describe(`what it has found, as data: at most ${MAX_FACTS}`),
-  moreFindings: z.int().min(1).optional().describe('how many further findings there are'),
-  shards: z
-    .int()
-    .min(0)
-    .optional()
-    .describe('how many shards are affected, if `leaders`, `appends` or `copies` fails'),
-  severity: z
-    .enum(SEVERITIES)
-    .describe(
-      'what a failure means: clients are affected (`outage`), they may be soon (`risk`), or work of an operator waits (`planned`)',
-    ),
-  guide: z.string().describe('the page of the manual that helps, such as `backup` for docs/guides/backup.md'),
-  command: z.string().describe('a command line that shows more, or fixes the fault'),
-});
-
-/** One check in the answer of `cluster.health`. */
-export type HealthCheck = z.output<typeof checkSchema>;
-
-/** Adds the table's row to a finding. The detail of a failed check ends with its guide. */
-export function asCheck(finding: Finding): HealthCheck {
-  const { name, ok, unknown, isNote, detail, shards, facts = [] } = finding;
-  const row = CHECKS[name];
-  const guide = finding.guide ?? (unknown ? 'troubleshooting' : row.guide);
-  return {
-    name,
-    ok,
-    ...(unknown && { unknown }),
-    ...(ok && (isNote ?? facts.length > 0) && { note: true }),
-    detail: ok ? detail : `${detail} (docs/guides/${guide}.md)`,
-    ...(!ok && { summary: detail }),
-    ...(facts.length > 0 && { findings: facts.slice(0, MAX_FACTS) }),
-    ...(facts.length > MAX_FACTS && { moreFindings: facts.length - MAX_FACTS }),
-    ...(!ok && shards !== undefined && { shards }),
-    severity: finding.severity ?? row.severity,
-    guide,
-    command: finding.command ?? row.command,
-  };
+/** Returns the anchor of a check's section in docs/guides/health.md. */
+export function sectionOf(name: CheckName): string {
+  return name.toLowerCase();
 }

@@ -1,7 +1,7 @@
 import type { StateView, TokenRow } from '../state/index.ts';
 import { firstOf } from '../platform/text/lists.ts';
 import { fact } from './facts.ts';
-import type { Finding } from './table.ts';
+import type { Finding } from './check.ts';
 
 /** A token counts as expiring during this last fraction of its lifetime. */
 const LAST_PART = 0.1;

@@ -1,7 +1,7 @@
 import { EvenkeelError } from '../errors.ts';
 import type { ControlNode } from '../node/index.ts';
 import { fact } from './facts.ts';
-import type { Finding } from './table.ts';
+import type { Finding } from './check.ts';
 
 /** Returns a failing check if a restored node finds another cluster with its id among the nodes of its `--members`. */
 export async function twinChecks(node: ControlNode, timeoutMs: number): Promise<Finding[]> {

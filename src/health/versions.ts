@@ -2,7 +2,7 @@ import { holdsAt, obstacles, surveyVersions, type ControlNode } from '../node/in
 import { hasNarrowEpochs, type StateView } from '../state/index.ts';
 import { NARROW_EPOCHS } from '../views/epochs-text.ts';
 import { fact } from './facts.ts';
-import type { Finding } from './table.ts';
+import type { Finding } from './check.ts';
 
 /**
  * Returns a passing check while an upgrade is under way or the version is on hold. It passes because the
@@ -26,7 +26,7 @@ export async function versionChecks(node: ControlNode, timeoutMs: number): Promi
     {
       name: 'versions',
       ok: true,
-      detail: `${findings.join('; ')} (docs/guides/upgrade.md)`,
+      detail: `${findings.join('; ')} (docs/guides/health.md#versions)`,
       facts: [fact('upgrade_unfinished', { version })],
     },
   ];
@@ -39,5 +39,5 @@ export async function versionChecks(node: ControlNode, timeoutMs: number): Promi
 export function epochChecks(state: StateView): Finding[] {
   if (!hasNarrowEpochs(state)) return [];
   const facts = [fact('epochs_narrow', { highest: state.maxGeneration })];
-  return [{ name: 'epochs', ok: true, detail: `${NARROW_EPOCHS} (docs/guides/upgrade.md)`, facts }];
+  return [{ name: 'epochs', ok: true, detail: `${NARROW_EPOCHS} (docs/guides/health.md#epochs)`, facts }];
 }

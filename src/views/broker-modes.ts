@@ -38,6 +38,19 @@ export function modeLines(broker: Broker, nowMs: number | null): string[] {
   });
 }
 
+/** Returns a sentence for a drain that has not finished. */
+export function drainLines(broker: Broker, copies: number): string[] {
+  if (!broker.drain || copies === 0) return [];
+  const { id, labels } = broker;
+  const left = hasWorkerLabel(labels) ? counted(copies, 'shard') : counted(copies, 'copy', 'copies');
+  if (isServing(broker)) return [`${id} is draining, with ${left} left`];
+  return hasWorkerLabel(labels) ? [] : [deadDrainText(id)];
+}
+
+export function deadDrainText(id: string): string {
+  return `${id} does not run, so it hands nothing over: start it, wait until its copies are replaced, or evict it to replace them at once`;
+}
+
 /** Says why a broker is damped. A time in which it was unreachable counts as a down. */
 export function downsText(count: number): string {
   return `it went down ${count === 1 ? 'once' : `${count} times`}`;

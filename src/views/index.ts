@@ -1,4 +1,4 @@
-export { ledAloneText, modeLines } from './broker-modes.ts';
+export { drainLines, ledAloneText, modeLines } from './broker-modes.ts';
 export { countCauses, sumConditions, type CauseCount } from './condition-counts.ts';
 export { Conditions, type ShardCondition } from './conditions.ts';
 export { listDeploys, type DeployRow } from './deploys.ts';

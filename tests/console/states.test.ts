@@ -11,6 +11,9 @@ it.each([
   [{ lifecycle: 'left' }, 'left', 'plain'],
   [{ lifecycle: 'draining', copies: 1 }, 'draining', 'plain'],
   [{ lifecycle: 'draining' }, 'drained', 'plain'],
+  [{ lifecycle: 'down', drain: true, copies: 3 }, 'down, drain waits', 'warn'],
+  [{ disk: 'slow', diskSpace: 'full' }, 'disk full', 'warn'],
+  [{ diskSpace: 'low' }, 'disk low', 'warn'],
   [{ disk: 'failed' }, 'disk failed', 'warn'],
 ] as const)('a broker with %j is "%s", in the tone %s', (fields, text, tone) => {
   expect(stateOf(brokerItem('b1', fields))).toEqual({ text, tone });

@@ -15,7 +15,7 @@ import { figureTable } from '../../scripts/reference/figure-reference.ts';
 import { historyEvents, layoutEvents } from '../../scripts/reference/event-reference.ts';
 import { finalActTable } from '../../scripts/reference/final-act-reference.ts';
 import { LIMITS, limitTable } from '../../scripts/reference/limit-reference.ts';
-import { alerts, metrics } from '../../scripts/reference/metric-reference.ts';
+import { alerts, checkAlerts, metrics } from '../../scripts/reference/metric-reference.ts';
 import { readPage, ROOT } from '../../scripts/reference/pages.ts';
 import { roleTables } from '../../scripts/reference/roles.ts';
 import { featureTable } from '../../scripts/reference/version-reference.ts';
@@ -54,6 +54,7 @@ const SECTIONS: readonly Section[] = [
   ['../internals/formats.md', 'features', featureTable],
   ['metrics.md', 'metrics', metrics],
   ['metrics.md', 'alerts', alerts],
+  ['metrics.md', 'checks', checkAlerts],
   ...Object.entries(ROWS).map(([name, fields]): Section => ['cluster-file.md', name, () => tableOf(fields)]),
   ...Object.entries(LIMITS).map(([name, limits]): Section => ['limits.md', name, () => limitTable(limits)]),
 ];

@@ -1,36 +1,32 @@
-// Pairs the checks of `cluster health` with the shipped alerts, through the table that operators read.
+// Pairs the checks of `cluster health` with their sections of the manual, and with the shipped alerts.
 import { expect, it } from 'vitest';
-import { CHECKS } from '../../src/health/table.ts';
+import { CHECKS, sectionOf, type CheckName } from '../../src/health/table.ts';
 import { alertRules } from '../../scripts/reference/metric-reference.ts';
 import { readPage } from '../../scripts/reference/pages.ts';
 
 const RULES = alertRules();
-const [, SECTION = ''] =
-  /^### Health checks and their alerts\n([^]*?)^#/m.exec(readPage('docs/reference/metrics.md')) ?? [];
-const ROWS = Array.from(
-  SECTION.matchAll(/^\| `(\w+)` \|(.*?)\|(.*)\|$/gm),
-  ([, check, alerts = '', note = '']) => ({
-    check,
-    alerts: alerts.trim() === 'none' ? [] : alerts.split(',').map((name) => name.replaceAll(/[` ]/g, '')),
-    note: note.trim(),
-  }),
-);
+const NAMES = Object.keys(CHECKS) as CheckName[];
+const PAGE = readPage('docs/guides/health.md');
 
-it('the manual has one row of alerts for each check of cluster health', () => {
-  expect(ROWS.map(({ check }) => check)).toEqual(Object.keys(CHECKS));
+it('the manual has one section for each check, and lists each', () => {
+  const [_index, ...sections] = PAGE.match(/(?<=^## ).*/gm) ?? [];
+  expect(sections.toSorted()).toEqual(NAMES.toSorted());
+  const index = PAGE.split(/^## /m)[1];
+  expect(NAMES.filter((name) => !index.includes(`(#${sectionOf(name)})`))).toEqual([]);
 });
 
-it('a check without an alert has a reason in the manual', () => {
-  expect(ROWS.filter(({ alerts, note }) => alerts.length === 0 && note === '')).toEqual([]);
+it('the alerts of a check are shipped, and are those that link to its section', () => {
+  const linked = RULES.map(({ alert, annotations }) => `${alert} ${annotations.runbook_url}`);
+  const wanted = NAMES.flatMap((name) =>
+    CHECKS[name].alerts.map((alert) => `${alert} docs/guides/health.md#${sectionOf(name)}`),
+  );
+  expect(linked.filter((line) => line.includes('/health.md')).toSorted()).toEqual(wanted.toSorted());
 });
 
-it('each alert that the manual gives a check is shipped', () => {
-  const shipped = new Set(RULES.map(({ alert }) => alert));
-  expect(ROWS.flatMap(({ alerts }) => alerts).filter((name) => !shipped.has(name))).toEqual([]);
-});
-
-it('an alert that reads the result of a check is in the row of that check', () => {
-  const pairs = ROWS.flatMap(({ check, alerts }) => alerts.map((alert) => `${check} ${alert}`));
+it('an alert that reads the result of a check is one of its alerts, and the check is scraped', () => {
+  const pairs = NAMES.filter((name) => 'isScraped' in CHECKS[name]).flatMap((name) =>
+    CHECKS[name].alerts.map((alert) => `${name} ${alert}`),
+  );
   const read = RULES.flatMap(({ alert, expr }) =>
     Array.from(expr.matchAll(/check="(\w+)"/g), ([, check]) => `${check} ${alert}`),
   );

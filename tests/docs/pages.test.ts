@@ -91,34 +91,21 @@ it('the messages, alerts, examples and comments name only pages and headings tha
   expect({ hasLinks: links.length > 0, dead }).toEqual({ hasLinks: true, dead: [] });
 });
 
-// Operators keep the alert rules of earlier releases, and those link to these headings.
-it.each([
-  'docs/guides/backup.md#a-nodes-disk-is-lost',
-  'docs/guides/backup.md#make-a-backup',
-  'docs/guides/backup.md#the-quorum-is-lost',
-  'docs/guides/brokers.md#a-broker-died',
-  'docs/guides/brokers.md#unresponsive-brokers',
-  'docs/guides/deploy.md#a-disk-is-full-or-slow',
-  'docs/guides/deploy.md#choose-a-size',
-  'docs/guides/deploy.md#the-clocks-differ',
-  'docs/guides/deploy.md#the-nodes-lack-cpu',
-  'docs/guides/kubernetes.md#back-up',
-  'docs/guides/load.md#a-broker-is-overloaded',
-  'docs/guides/monitor.md#no-node-answers',
-  'docs/guides/rebalancing.md#pause',
-  'docs/guides/rebalancing.md#when-moves-fail',
-  'docs/guides/recovery.md#copies-that-are-set-aside',
-  'docs/guides/recovery.md#the-nodes-formed-an-empty-cluster',
-  'docs/guides/resources.md#keep-a-minimum-of-copies-in-sync',
-  'docs/guides/secure.md#renew-a-certificate',
-  'docs/guides/troubleshooting.md#a-node-does-not-start-or-stops',
-  'docs/guides/troubleshooting.md#a-shard-is-not-served',
-  'docs/guides/troubleshooting.md#the-raft-leader-keeps-changing',
-  'docs/guides/troubleshooting.md#why-does-nothing-move',
-])('keeps the released link %s', (link) => {
-  const [page = '', anchor] = link.split('#');
-  expect(anchorsOf(page)).toContain(anchor);
-});
+// Operators keep the alert rules and the programs of earlier releases, which link to these pages and headings.
+it.each(readPage('tests/docs/released-links.txt').trim().split('\n'))(
+  'keeps the released link %s',
+  (link) => {
+    const [page = '', anchor] = link.split('#');
+    expect(existsSync(join(ROOT, page))).toBe(true);
+    if (anchor === undefined) return;
+    expect(anchorsOf(page)).toContain(anchor);
+    // A heading whose text has moved must lead to the new place, and that link is checked like any other.
+    const [, text = ''] = proseOf(readPage(page))
+      .split(/^#+ .*\n/m)
+      .slice(anchorsOf(page).indexOf(anchor));
+    if (text.trim().startsWith('See ')) expect(text).toMatch(/\]\(health\.md#[\w-]+\)/);
+  },
+);
 
 describe('the checks of pages', () => {
   it.each([

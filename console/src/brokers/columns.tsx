@@ -4,7 +4,7 @@ import type { ShareRow } from '../../../placement/layout/index.ts';
 import { releaseOf } from '../../../placement/model/index.ts';
 import { bytesText } from '../../../src/platform/text/byte-sizes.ts';
 import { linkLines } from '../../../src/protocol/link-text.ts';
-import { findingLines, modeLines } from '../../../src/views/broker-modes.ts';
+import { drainLines, findingLines, modeLines } from '../../../src/views/broker-modes.ts';
 import { durationText } from '../../../src/views/duration.ts';
 import { href } from '../data/route.ts';
 import { offsetOf, shareText } from '../heat/cells.ts';
@@ -24,6 +24,7 @@ export function notesOf(broker: BrokerItem, nowMs: number | null): string[] {
   const { restoreAtMs, outOfSync } = broker;
   const isDue = !isWorker(broker) && restoreAtMs !== null && nowMs !== null && restoreAtMs >= nowMs;
   return [
+    ...drainLines(broker, broker.copies),
     ...modeLines(broker, nowMs),
     ...findingLines(broker),
     ...linkLines(broker.brokenLinks ?? [], new Map([[broker.id, broker]])),

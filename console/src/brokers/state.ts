@@ -1,6 +1,7 @@
-import { hasDeparted, hasFailingHandlers, releaseOf, type Broker } from '../../../placement/model/index.ts';
+import { hasDeparted, releaseOf, type Broker } from '../../../placement/model/index.ts';
 import { hasWorkerLabel, namedResources } from '../../../placement/model/broker/workers.ts';
 import type { AdminResult } from '../../../src/client/index.ts';
+import { diskState, stateWords, type Known } from '../../../src/views/broker-state.ts';
 import { compareNames, HARM, shortName, type Tone } from '../ui/text.ts';
 
 export type BrokerItem = AdminResult<'broker.list'>['items'][number];
@@ -47,20 +48,15 @@ export function isSilent(broker: BrokerItem): boolean {
   return !isGone(broker) && broker.connected === false && broker.heardAgoMs !== null;
 }
 
-/** Returns everything that sets a broker apart from a live one, the gravest first. */
-export function modesOf(broker: Broker & { readonly copies?: number | undefined }): string[] {
-  const isDrained = broker.lifecycle === 'draining' && broker.copies === 0;
+/** Returns everything that sets a broker apart from a live one. Its lifecycle comes first. */
+export function modesOf(broker: Known): string[] {
+  const isEmpty = broker.copies === 0;
+  const drain = isEmpty ? 'drained' : isGone(broker) ? 'drain waits' : 'draining';
   return [
-    broker.evicted && 'evicted',
-    broker.lifecycle !== 'live' && (isDrained ? 'drained' : broker.lifecycle),
-    broker.unreachable === true && 'unreachable',
-    broker.disk && `disk ${broker.disk}`,
-    broker.shutdown,
-    broker.maintenance && 'maintenance',
-    broker.cordon && 'cordoned',
-    broker.untried && 'release untried',
-    broker.damping && (hasFailingHandlers(broker) ? 'handlers fail' : 'damped'),
-  ].filter((mode) => typeof mode === 'string');
+    ...(isGone(broker) ? [broker.lifecycle] : []),
+    ...(broker.drain || broker.lifecycle === 'draining' ? [drain] : []),
+    ...stateWords(broker),
+  ];
 }
 
 /** Red if clients wait for the broker, amber if its shards are at risk, and neutral for planned work. */
@@ -70,7 +66,6 @@ export function stateOf(broker: BrokerItem): { readonly text: string; readonly t
   const isCut = cutFrom.length > 0 && broker.unreachable !== true;
   const modes = [
     ...(isSilent(broker) ? ['not connected'] : []),
-    ...(failsCheck ? ['check fails'] : []),
     ...modesOf(broker),
     ...(isCut ? [`cannot be reached from ${cutFrom.join(', ')}`] : []),
   ];
@@ -85,7 +80,7 @@ export function stateOf(broker: BrokerItem): { readonly text: string; readonly t
       failsCheck ||
       isCut ||
       broker.unreachable === true ||
-      broker.disk ||
+      diskState(broker) ||
       broker.damping
         ? 'warn'
         : 'plain',

@@ -2,16 +2,14 @@ import type { JSX } from 'preact';
 import { href } from '../data/route.ts';
 import { session } from '../data/session.ts';
 import { useStore } from '../data/store.ts';
-import { knownResources } from '../resources/reads.ts';
-import { Advice, Badge, Card, Command, Facts, Sentence } from '../ui/parts.tsx';
+import { Badge, Card, Command, Facts, Sentence } from '../ui/parts.tsx';
 import { counted, timeText } from '../ui/text.ts';
-import { GUIDE_SECTIONS } from './guide-sections.ts';
 import { LOOKS, verdictOf, type Check, type Finding } from './verdict.ts';
 
 /** The verdict, and under it each finding with its view, its command and its guide. */
 export function Attention({ checks }: { readonly checks: readonly Check[] }): JSX.Element {
   const { link, staleSinceMs } = useStore(session);
-  const { level, findings, summary } = verdictOf(checks, knownResources());
+  const { level, findings, summary } = verdictOf(checks);
   const passed = checks.filter(({ ok, note }) => ok && note !== true);
   // An old "all is well" must not stay green. Bad news stays, because the node that reports it may be right.
   const isOld = staleSinceMs !== null && (link === 'lost' || level !== 'outage');
@@ -32,7 +30,7 @@ export function Attention({ checks }: { readonly checks: readonly Check[] }): JS
         <Card title="Needs attention">
           <ul class="findings">
             {findings.map((finding) => (
-              <FindingLine key={`${finding.name} ${finding.view?.href}`} finding={finding} />
+              <FindingLine key={finding.name} finding={finding} />
             ))}
           </ul>
         </Card>
@@ -42,7 +40,7 @@ export function Attention({ checks }: { readonly checks: readonly Check[] }): JS
 }
 
 function FindingLine({ finding }: { readonly finding: Finding }): JSX.Element {
-  const { name, level, title, detail, view, guide, command } = finding;
+  const { name, level, title, summary, detail, link, guide, section, command, remedy } = finding;
   const { tone, short } = LOOKS[level];
   const isFile = useStore(session).identity?.file !== null;
   return (
@@ -51,20 +49,18 @@ function FindingLine({ finding }: { readonly finding: Finding }): JSX.Element {
       <div>
         <strong>{title}</strong>
         <p class="muted">
-          <Advice text={detail} />
+          <Sentence text={summary ?? detail} />
         </p>
       </div>
       <div class="row">
         {!isFile && <Command line={command} />}
-        {view && (
-          <a class="strong" href={view.href}>
-            {view.text}
+        {!isFile && remedy !== undefined && <Command line={remedy} />}
+        {link && (
+          <a class="strong" href={link.href}>
+            {link.text}
           </a>
         )}
-        <a
-          href={href(`guide/${guide}`, { section: GUIDE_SECTIONS[guide]?.[name] })}
-          aria-label={`Guide for ${name}`}
-        >
+        <a href={href(`guide/${guide}`, { section })} aria-label={`Guide for ${name}`}>
           Guide
         </a>
       </div>

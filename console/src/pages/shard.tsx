@@ -15,7 +15,6 @@ import { ParkedShards } from '../shards/parked.tsx';
 import { shardStateOf } from '../shards/state.ts';
 import { Loaded } from '../ui/loaded.tsx';
 import {
-  Advice,
   Badge,
   BrokerLink,
   Card,
@@ -62,7 +61,7 @@ export function Shard({ subject: shard }: Route): JSX.Element {
               <ul class="body notes">
                 {[...found.place, ...found.waiting.map(({ detail }) => `It waits: ${detail}`)].map((line) => (
                   <li key={line}>
-                    <Advice text={line} />
+                    <Sentence text={line} />
                   </li>
                 ))}
                 {found.decision && !found.place.join().includes(found.decision.detail) && (

@@ -1,4 +1,5 @@
 import type { JSX } from 'preact';
+import { WAITS } from '../../../placement/model/layout/plan.ts';
 import { stopText } from '../../../placement/model/layout/stop.ts';
 import type { AdminResult } from '../../../src/client/index.ts';
 import { bytesText } from '../../../src/platform/text/byte-sizes.ts';
@@ -8,10 +9,13 @@ import { deployText } from '../../../src/views/deploys.ts';
 import { postponementText } from '../../../src/views/postponement.ts';
 import { durationText } from '../../../src/views/duration.ts';
 import { readOf } from '../data/query.ts';
-import { Advice, Badge, Empty } from '../ui/parts.tsx';
+import { Badge, Empty, Prose, Sentence } from '../ui/parts.tsx';
 import { counted, numberText } from '../ui/text.ts';
 
 export const PLACEMENT_STATUS = readOf('placement.status', {});
+
+/** Any other sentence may quote a user, so its backticks mark nothing. */
+const OWN_SENTENCES: ReadonlySet<string> = new Set(Object.values(WAITS));
 
 type Status = AdminResult<'placement.status'>;
 
@@ -42,7 +46,17 @@ export function Progress({ status }: { readonly status: Status }): JSX.Element {
       <ul class="notes">
         {notesOf(status).map((note) => (
           <li key={note}>
-            <Advice text={note.replace('<layout>', String(layout.id))} />
+            <Sentence text={note} />
+          </li>
+        ))}
+        {status.waiting.map(({ count, reason, detail }) => (
+          <li key={reason}>
+            {numberText(count)} waiting:{' '}
+            {OWN_SENTENCES.has(detail) ? (
+              <Prose text={detail.replace('<layout>', String(layout.id))} />
+            ) : (
+              <Sentence text={detail} />
+            )}
           </li>
         ))}
       </ul>
@@ -115,7 +129,6 @@ function notesOf({
     ...(pending && planningForMs === undefined && postponed === undefined
       ? [`The next layout comes in ${durationText(pending.inMs)}: ${causesText(pending.because)}.`]
       : []),
-    ...waiting.map(({ count, detail }) => `${numberText(count)} waiting: ${detail}`),
     ...deploys.map(deployText),
     ...firstLines(
       stops.map((stop) => stopText(stop)),

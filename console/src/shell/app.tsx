@@ -8,7 +8,6 @@ import { useStore } from '../data/store.ts';
 import { Health, HEALTH } from '../health/health.ts';
 import { LOOKS, verdictOf, type Check } from '../health/verdict.ts';
 import icon from '../icon.svg';
-import { knownResources } from '../resources/reads.ts';
 import { outcome } from '../ui/confirm.tsx';
 import { Badge, Empty, Page } from '../ui/parts.tsx';
 import { capitalized } from '../ui/text.ts';
@@ -77,7 +76,7 @@ function Navigation({
 }): JSX.Element {
   const { many } = useStore(fleetNouns);
   const isStale = useStore(session).staleSinceMs !== null;
-  const level = checks && verdictOf(checks, knownResources()).level;
+  const level = checks && verdictOf(checks).level;
   const look = level && LOOKS[isStale && level !== 'outage' ? 'unknown' : level];
   const current = views().get(at.page)?.under ?? at.page;
   return (

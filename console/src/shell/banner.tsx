@@ -1,9 +1,9 @@
 import type { ComponentChildren, JSX } from 'preact';
+import { firstOf } from '../../../src/platform/text/lists.ts';
 import { useQuery } from '../data/query.ts';
 import { href } from '../data/route.ts';
 import { session } from '../data/session.ts';
 import { useStore } from '../data/store.ts';
-import { withoutQuorumText } from '../health/verdict.ts';
 import { CLUSTER_STATUS } from '../pages/nodes.tsx';
 import { knownResources, RESOURCES } from '../resources/reads.ts';
 
@@ -38,8 +38,14 @@ export function Banner({ nodeId }: { readonly nodeId: string }): JSX.Element | n
   );
 }
 
+/** Says which resources stop without a quorum, and which go on. */
 function WhatGoesOn(): JSX.Element {
-  return <>{withoutQuorumText(useQuery(...RESOURCES).data?.items ?? knownResources())}</>;
+  const resources = useQuery(...RESOURCES).data?.items ?? knownResources();
+  const names = resources.filter(({ exclusive }) => exclusive === false).map(({ name }) => name);
+  if (names.length === 0) return <>Brokers stop serving when their leases end.</>;
+  if (names.length === resources.length)
+    return <>No resource is exclusive, so all go on without the nodes.</>;
+  return <>Exclusive resources stop when the leases end. The others go on: {firstOf(names)}.</>;
 }
 
 function Line(props: {
@@ -50,7 +56,7 @@ function Line(props: {
   return (
     <p class={`notice banner ${props.tone}`} role="alert">
       <strong>{props.title}</strong> {props.children}{' '}
-      <a href={href('guide/troubleshooting')}>Troubleshooting</a>
+      <a href={href('guide/health', { section: 'leader' })}>Troubleshooting</a>
     </p>
   );
 }

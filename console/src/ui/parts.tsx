@@ -107,16 +107,6 @@ export function Sentence({ text }: { readonly text: string }): JSX.Element {
   return <>{splitByDirection(text).map((run, i) => (i % 2 === 0 ? run : <bdi key={i}>{run}</bdi>))}</>;
 }
 
-/** A node's sentence that may advise a command, which it sets in backticks. All other backticks stay as they are. */
-export function Advice({ text }: { readonly text: string }): JSX.Element {
-  const parts = text.split(/`(evenkeel [^`]+)`/);
-  return (
-    <>
-      {parts.map((part, i) => (i % 2 === 0 ? <Sentence key={i} text={part} /> : <code key={i}>{part}</code>))}
-    </>
-  );
-}
-
 /** A constant of our own, in which backticks mark code. Never pass it what a node or a user has said. */
 export function Prose({ text }: { readonly text: string }): JSX.Element {
   return <>{text.split('`').map((part, i) => (i % 2 === 0 ? part : <code key={i}>{part}</code>))}</>;

@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import { Advice, Figure } from '../ui/parts.tsx';
+import { Figure, Sentence } from '../ui/parts.tsx';
 import { capitalized, counted, HARM, numberText, type Tone } from '../ui/text.ts';
 import type { Preview } from './preview.ts';
 
@@ -41,7 +41,7 @@ export function WorstMoment({ preview }: { readonly preview: Preview }): JSX.Ele
   const paragraphs = (texts: readonly string[]): JSX.Element[] =>
     texts.map((text) => (
       <p key={text}>
-        <Advice text={text.replaceAll('stream:', '')} />
+        <Sentence text={text.replaceAll('stream:', '')} />
       </p>
     ));
   return (

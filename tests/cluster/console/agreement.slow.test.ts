@@ -59,7 +59,7 @@ it('a check that passes with a note is on the overview, and marked by cluster he
   await goTo(pages, '');
   for (const page of pages) {
     await page.getByRole('link', { name: 'Guide for configuration' }).click();
-    const heading = page.getByRole('heading', { name: 'Run a quorum' });
+    const heading = page.getByRole('heading', { name: 'configuration', exact: true });
     await expect.poll(async () => (await heading.boundingBox()).y).toBeLessThan(200);
   }
 });

@@ -236,7 +236,7 @@ n1  127.0.0.1:7501  yes
       '[+] hashes: members have the same state at the same index',
       '[+] stateSize: the state fills 1 % of its 419430400 bytes',
       '[+] leaders: every shard has a serving leader',
-      '[-] copies: 1 shard with too few in-sync copies; b1 is behind, b3 is behind; if a copy stays behind, replace it: evenkeel move start SHARD --role follower --from b1 --to BROKER (docs/guides/brokers.md)',
+      '[-] copies: 1 shard with too few in-sync copies; b1 is behind, b3 is behind; if a copy stays behind, replace it: evenkeel move start SHARD --role follower --from b1 --to BROKER (docs/guides/health.md#copies)',
       '[+] brokers: no broker with copies is missing',
       '[+] moves: no move keeps failing',
       '[+] paused: placement is not paused',
@@ -263,7 +263,7 @@ n1  127.0.0.1:7501  yes
     };
     expect((await run('cluster health')).out).toContain(
       '[-] disks: a sync of n2 took 2.5 s; check its disk; ' +
-        'n2 has 100 MiB free, less than its reserve of 512 MiB; free some space or enlarge its disk (docs/guides/deploy.md)\n',
+        'n2 has 100 MiB free, less than its reserve of 512 MiB; free some space or enlarge its disk (docs/guides/health.md#disks)\n',
     );
   });
 
@@ -273,7 +273,7 @@ n1  127.0.0.1:7501  yes
     admin.node.serve('cluster.concerns', async () => concerns({ blocked }));
     const { out } = await run('cluster health');
     expect(out).toContain(
-      '[-] placement: shards wait for free capacity or for a broker: 1 with nowhere to go, 2 without room; stream:a/0: 2 copies (docs/guides/troubleshooting.md)\n',
+      '[-] placement: shards wait for free capacity or for a broker: 1 with nowhere to go, 2 without room; stream:a/0: 2 copies (docs/guides/health.md#placement)\n',
     );
   });
 
@@ -291,14 +291,14 @@ n1  127.0.0.1:7501  yes
     expect(code).toBe(10);
     expect(out).toContain(
       '[-] brokers: b3 has been down for 40 s; its 3 copies are replaced in 4 m 20 s unless it comes back; ' +
-        'b2 has not been heard for 5 s and counts as down in 1.5 s (docs/guides/brokers.md)\n',
+        'b2 has not been heard for 5 s and counts as down in 1.5 s (docs/guides/health.md#brokers)\n',
     );
     expect(out).toContain(
       '[-] leaders: 2 shards without a serving leader; stream:perf-quorum/2 (on b3, for 40 s): its owner is down: start b3, or another broker with a copy in sync; cache:kv/0 (on b2, for 5 s): its owner is not heard',
     );
     harness.ok({ type: 'setPolicy', expectedRevision: null, patch: { paused: true } });
     expect((await run('cluster health')).out).toMatch(
-      /^\[-\] paused: placement is paused; run evenkeel placement resume to replace the copies of b3; balance 1 resource \(docs\/guides\/rebalancing\.md\)$/m,
+      /^\[-\] paused: placement is paused; run evenkeel placement resume to replace the copies of b3; balance 1 resource \(docs\/guides\/health\.md#paused\)$/m,
     );
   });
 
@@ -312,7 +312,7 @@ n1  127.0.0.1:7501  yes
     const { code, out } = await run('cluster health');
     expect(code).toBe(10);
     expect(out).toContain(
-      'stream:perf-quorum/0 (on b1, for 42 s): its owner does not confirm it: check the log of b1 (docs/guides/troubleshooting.md)\n',
+      'stream:perf-quorum/0 (on b1, for 42 s): its owner does not confirm it: check the log of b1 (docs/guides/health.md#leaders)\n',
     );
   });
 
@@ -341,7 +341,7 @@ n1  127.0.0.1:7501  yes
     expect((await run('cluster health')).out).not.toContain('failed at several brokers');
     failAtB2(2);
     expect((await run('cluster health')).out).toContain(
-      `[-] moves: moves from ${leader} failed at several brokers: check its log and its disk (docs/guides/rebalancing.md)\n`,
+      `[-] moves: moves from ${leader} failed at several brokers: check its log and its disk (docs/guides/health.md#moves)\n`,
     );
     admin.node.serve('cluster.concerns', async () => concerns({ nowMs: atMs + 3_600_000 }));
     expect((await run('cluster health')).out).toContain('[+] moves: no move keeps failing');

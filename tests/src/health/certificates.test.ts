@@ -16,7 +16,7 @@ test('health names a member whose certificate ends soon, or whose new files do n
   };
   expect(await checkWith({})).toMatchObject({
     ok: false,
-    detail: expect.stringMatching(/^n1: .*renew it \(docs\/guides\/secure\.md\)$/),
+    detail: expect.stringMatching(/^n1: .*renew it \(docs\/guides\/health\.md#certificates\)$/),
   });
   expect(await checkWith(await authority.issue('member/n1'))).toMatchObject({ ok: true });
   expect(await checkWith({ key: '' })).toMatchObject({

@@ -1,13 +1,9 @@
-import { existsSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { asCheck, CHECKS } from '../../../src/health/table.ts';
+import { asCheck } from '../../../src/health/check.ts';
+import { CHECKS } from '../../../src/health/table.ts';
 import { runCli } from '../../support/worlds/cli.ts';
 
 const rows = Object.values(CHECKS);
-
-it.each([...new Set(rows.map(({ guide }) => guide))])('the guide %s of a check exists', (guide) => {
-  expect(existsSync(new URL(`../../../docs/guides/${guide}.md`, import.meta.url))).toBe(true);
-});
 
 it.each([...new Set(rows.map(({ command }) => command))])('the command `%s` exists', async (command) => {
   const [, ...words] = command.split(' ');
@@ -22,15 +18,24 @@ it('a failed check carries its row, whatever command its detail quotes', () => {
   expect(asCheck({ name: 'brokers', ok: false, detail })).toEqual({
     name: 'brokers',
     ok: false,
-    detail: `${detail} (docs/guides/brokers.md)`,
+    detail: `${detail} (docs/guides/health.md#brokers)`,
     summary: detail,
     severity: 'risk',
-    guide: 'brokers',
+    guide: 'health',
+    section: 'brokers',
+    title: 'Not every broker is up',
+    level: 'risk',
+    view: 'brokers',
     command: 'evenkeel broker list',
   });
 });
 
-it('a finding may name a better guide and command than the table', () => {
-  const own = { guide: 'deploy', command: 'evenkeel member replace n2' };
+it('a finding may name a better title and command than the table', () => {
+  const own = { title: 'n2 is lost', command: 'evenkeel member replace n2' };
   expect(asCheck({ name: 'directories', ok: false, detail: '', ...own })).toMatchObject(own);
+});
+
+it('a check that a node cannot judge leads to the section on the quorum', () => {
+  const check = asCheck({ name: 'copies', ok: false, unknown: true, detail: '' });
+  expect(check).toMatchObject({ level: 'unknown', section: 'leader', view: 'nodes' });
 });

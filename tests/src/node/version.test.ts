@@ -86,7 +86,7 @@ it('the version comes back from a snapshot, and health shows a hold', async () =
   const { checks } = await call('cluster.health');
   expect(checks).toContainEqual({
     severity: 'planned',
-    guide: 'upgrade',
+    guide: 'health',
     command: 'evenkeel cluster version',
     name: 'versions',
     ok: true,

@@ -12,7 +12,7 @@ groups:
         annotations:
           summary: 'No node is ready, or none can be scraped'
           description: 'Run `evenkeel cluster status`. Start nodes until a majority runs, or repair the scrape.'
-          runbook_url: docs/guides/monitor.md#no-node-answers
+          runbook_url: docs/guides/health.md#leader
 
       - alert: EvenkeelTargetsMissing
         expr: absent(up{job="evenkeel"}) unless on (job) evenkeel_raft_ready
@@ -30,7 +30,7 @@ groups:
         annotations:
           summary: 'Node {{ $labels.node }} knows no Raft leader'
           description: 'Start or reconnect members until a majority runs.'
-          runbook_url: docs/guides/backup.md#the-quorum-is-lost
+          runbook_url: docs/guides/health.md#leader
 
       - alert: EvenkeelNodeDown
         expr: up{job="evenkeel"} == 0
@@ -39,7 +39,7 @@ groups:
         annotations:
           summary: 'Prometheus cannot scrape {{ $labels.instance }}'
           description: 'Start the node, or check the network and the credentials of the scrape.'
-          runbook_url: docs/guides/troubleshooting.md#a-node-does-not-start-or-stops
+          runbook_url: docs/guides/health.md#members
 
       - alert: EvenkeelMemberNotScraped
         expr: >-
@@ -50,7 +50,7 @@ groups:
         annotations:
           summary: 'The cluster has more voters than Prometheus has targets'
           description: 'Compare `evenkeel member list` with the targets. Start the missing node, or add it.'
-          runbook_url: docs/guides/monitor.md#no-node-answers
+          runbook_url: docs/guides/health.md#members
 
       - alert: EvenkeelNodeBehind
         expr: evenkeel_raft_ready == 0 and evenkeel_raft_has_leader == 1
@@ -59,7 +59,7 @@ groups:
         annotations:
           summary: 'Node {{ $labels.node }} knows the leader but is not ready'
           description: 'Its `/readyz?verbose` names the check that fails. Look for a slow disk or link.'
-          runbook_url: docs/guides/deploy.md#a-disk-is-full-or-slow
+          runbook_url: docs/guides/health.md#members
 
       - alert: EvenkeelLeaderFlapping
         expr: max by (job) (increase(evenkeel_raft_leader_changes_total[15m])) > 4
@@ -68,7 +68,7 @@ groups:
         annotations:
           summary: 'The Raft leader changed more than four times in 15 minutes'
           description: 'Look for slow disks, slow links and busy processors.'
-          runbook_url: docs/guides/troubleshooting.md#the-raft-leader-keeps-changing
+          runbook_url: docs/guides/health.md#leader
 
       - alert: EvenkeelNodeLacksCpu
         expr: evenkeel_cpu_short == 1
@@ -77,7 +77,7 @@ groups:
         annotations:
           summary: 'Node {{ $labels.node }} lacks CPU'
           description: 'Leases are at risk if the shortage grows, and placement and failovers are slow while this node leads. Give the nodes more CPU.'
-          runbook_url: docs/guides/deploy.md#the-nodes-lack-cpu
+          runbook_url: docs/guides/health.md#cpu
 
       - alert: EvenkeelClockDiffers
         expr: evenkeel_clock_differs == 1
@@ -86,7 +86,7 @@ groups:
         annotations:
           summary: 'The clock of node {{ $labels.node }} differs from the others'
           description: 'Epochs, tokens and backups get a wrong time unless most clocks agree. Synchronise the clocks.'
-          runbook_url: docs/guides/deploy.md#the-clocks-differ
+          runbook_url: docs/guides/health.md#clocks
 
       - alert: EvenkeelMemberLost
         expr: max by (job) (evenkeel_raft_lost_members) > 0
@@ -95,7 +95,7 @@ groups:
         annotations:
           summary: 'A member has lost its data directory'
           description: 'Run `evenkeel member list`, then `evenkeel member replace`.'
-          runbook_url: docs/guides/backup.md#a-nodes-disk-is-lost
+          runbook_url: docs/guides/health.md#directories
 
       - alert: EvenkeelBrokersRefused
         expr: max by (job) (evenkeel_state_refused_stores > 0 and on (job, node) evenkeel_raft_ready == 1)
@@ -104,7 +104,7 @@ groups:
         annotations:
           summary: 'The cluster has refused brokers whose records it does not know'
           description: 'The nodes may have lost their disks or gone back in time. `evenkeel cluster health` names the brokers.'
-          runbook_url: docs/guides/recovery.md#the-nodes-formed-an-empty-cluster
+          runbook_url: docs/guides/health.md#history
 
       - alert: EvenkeelRecordsKeptAside
         expr: max by (job) (evenkeel_state_kept_copies > 0 and on (job, node) evenkeel_raft_ready == 1)
@@ -113,7 +113,7 @@ groups:
         annotations:
           summary: 'Brokers keep records that may have been acknowledged, and that their streams lack'
           description: '`evenkeel cluster health` names the copies. Put the records back, or delete them.'
-          runbook_url: docs/guides/recovery.md#copies-that-are-set-aside
+          runbook_url: docs/guides/health.md#kept
 
       - alert: EvenkeelBrokerDown
         expr: max by (job, broker) (evenkeel_broker_missing == 1 and on (job, node) evenkeel_raft_ready == 1)
@@ -122,7 +122,7 @@ groups:
         annotations:
           summary: 'Broker {{ $labels.broker }} is gone and still has copies'
           description: 'Start it. `evenkeel cluster health` says when its copies are replaced.'
-          runbook_url: docs/guides/brokers.md#a-broker-died
+          runbook_url: docs/guides/health.md#brokers
 
       - alert: EvenkeelShardsUnserved
         expr: max by (job) (evenkeel_shards{condition="unserved"} > 0 and on (job, node) evenkeel_raft_ready == 1)
@@ -131,7 +131,7 @@ groups:
         annotations:
           summary: 'Some shards have no serving leader'
           description: '`evenkeel cluster health` names the cause, and what to do.'
-          runbook_url: docs/guides/troubleshooting.md#a-shard-is-not-served
+          runbook_url: docs/guides/health.md#leaders
 
       - alert: EvenkeelShardsInDoubt
         expr: >-
@@ -142,7 +142,7 @@ groups:
         annotations:
           summary: 'The nodes cannot tell whether some shards are served'
           description: '`evenkeel cluster health` names their owner. Start it, or check its way to the nodes and the way from other brokers to it.'
-          runbook_url: docs/guides/troubleshooting.md#a-shard-is-not-served
+          runbook_url: docs/guides/health.md#leaders
 
       - alert: EvenkeelAppendsStall
         expr: max by (job) (evenkeel_shards_by_cause{cause="appends_stall"} > 0 and on (job, node) evenkeel_raft_ready == 1)
@@ -151,7 +151,7 @@ groups:
         annotations:
           summary: 'Appends to some shards get no answer'
           description: '`evenkeel cluster health` names their leader. Check its disk, and its links to the other copies.'
-          runbook_url: docs/guides/troubleshooting.md#a-shard-is-not-served
+          runbook_url: docs/guides/health.md#appends
 
       - alert: EvenkeelHandOverStuck
         expr: >-
@@ -162,7 +162,7 @@ groups:
         annotations:
           summary: 'Some shards wait for their leader to open or release them'
           description: '`evenkeel cluster health` names the broker. Check its log.'
-          runbook_url: docs/guides/brokers.md#unresponsive-brokers
+          runbook_url: docs/guides/health.md#leaders
 
       - alert: EvenkeelBelowMinInSync
         expr: max by (job) (evenkeel_placement_below_min_in_sync unless on (job, node) evenkeel_raft_ready == 0) > 0
@@ -171,7 +171,7 @@ groups:
         annotations:
           summary: 'Some shards refuse appends because too few copies are in sync'
           description: 'Run `evenkeel shard list --unhealthy`. Start the missing brokers, or lower `minInSync`.'
-          runbook_url: docs/guides/resources.md#keep-a-minimum-of-copies-in-sync
+          runbook_url: docs/guides/health.md#appends
 
       - alert: EvenkeelUnderReplicated
         expr: max by (job) (evenkeel_shards_lacking_copies unless on (job, node) evenkeel_raft_ready == 0) > 0
@@ -180,7 +180,7 @@ groups:
         annotations:
           summary: 'Some shards have too few in-sync copies'
           description: 'Run `evenkeel placement plan` to see what they wait for.'
-          runbook_url: docs/guides/troubleshooting.md#why-does-nothing-move
+          runbook_url: docs/guides/health.md#copies
 
       - alert: EvenkeelBrokerOverloaded
         expr: max by (job, broker) (evenkeel_broker_overloaded unless on (job, node) evenkeel_raft_ready == 0) > 0
@@ -189,7 +189,7 @@ groups:
         annotations:
           summary: 'Broker {{ $labels.broker }} has far more than its fair share of the load'
           description: 'Run `evenkeel placement levels --by load` to see the hottest shards.'
-          runbook_url: docs/guides/load.md#a-broker-is-overloaded
+          runbook_url: docs/guides/health.md#load
 
       - alert: EvenkeelDrainFailing
         expr: >-
@@ -202,7 +202,7 @@ groups:
         annotations:
           summary: 'Moves keep failing while {{ $labels.broker }} drains'
           description: '`evenkeel cluster health` names the destination. Check its log.'
-          runbook_url: docs/guides/rebalancing.md#when-moves-fail
+          runbook_url: docs/guides/health.md#moves
 
       - alert: EvenkeelDrainStalled
         expr: >-
@@ -215,7 +215,7 @@ groups:
         annotations:
           summary: 'No copy has left the draining broker {{ $labels.broker }} for 15 minutes'
           description: 'Run `evenkeel placement plan` to see what the drain waits for.'
-          runbook_url: docs/guides/troubleshooting.md#why-does-nothing-move
+          runbook_url: docs/guides/health.md#placement
 
       - alert: EvenkeelLeftPaused
         expr: max by (job) (evenkeel_placement_paused unless on (job, node) evenkeel_raft_ready == 0) == 1
@@ -224,7 +224,7 @@ groups:
         annotations:
           summary: 'Placement has been paused for an hour'
           description: 'Run `evenkeel placement resume`. Lost copies are not replaced until then.'
-          runbook_url: docs/guides/rebalancing.md#pause
+          runbook_url: docs/guides/health.md#paused
 
       - alert: EvenkeelDiskNearlyFull
         expr: evenkeel_disk_nearly_full == 1
@@ -233,7 +233,7 @@ groups:
         annotations:
           summary: 'The disk of {{ $labels.node }} has less free space than its reserve'
           description: 'Free some space or enlarge the disk.'
-          runbook_url: docs/guides/deploy.md#a-disk-is-full-or-slow
+          runbook_url: docs/guides/health.md#disks
 
       - alert: EvenkeelFilesLost
         expr: evenkeel_disk_files_lost == 1
@@ -242,7 +242,7 @@ groups:
         annotations:
           summary: 'Files of {{ $labels.node }} are gone or replaced, so it stores nothing more'
           description: 'Stop no node before you have made a backup. `evenkeel cluster health` says what to do then.'
-          runbook_url: docs/guides/backup.md#files-vanish-under-a-running-node
+          runbook_url: docs/guides/health.md#disks
 
       - alert: EvenkeelDiskSlow
         expr: histogram_quantile(0.99, rate(evenkeel_disk_sync_seconds_bucket[5m])) > 0.3
@@ -251,7 +251,7 @@ groups:
         annotations:
           summary: 'Syncs of {{ $labels.node }} take more than 300 ms'
           description: 'Give the node a faster disk, or one of its own.'
-          runbook_url: docs/guides/deploy.md#a-disk-is-full-or-slow
+          runbook_url: docs/guides/health.md#disks
 
       - alert: EvenkeelStateNearlyFull
         expr: >-
@@ -262,7 +262,7 @@ groups:
         annotations:
           summary: 'The state fills more than 80 % of its limit'
           description: 'Delete resources, shorten labels or abort imports.'
-          runbook_url: docs/guides/deploy.md#choose-a-size
+          runbook_url: docs/guides/health.md#statesize
 
       - alert: EvenkeelCertificateExpiresSoon
         expr: 2 * 86400 <= evenkeel_certificate_expiry_timestamp_seconds - time() < 14 * 86400
@@ -271,7 +271,7 @@ groups:
         annotations:
           summary: 'The certificate of {{ $labels.node }} expires within 14 days'
           description: 'Renew it. The node loads the new one without a restart.'
-          runbook_url: docs/guides/secure.md#renew-a-certificate
+          runbook_url: docs/guides/health.md#certificates
 
       - alert: EvenkeelCertificateExpiresNow
         expr: (evenkeel_certificate_expiry_timestamp_seconds > 0) - time() < 2 * 86400
@@ -280,7 +280,7 @@ groups:
         annotations:
           summary: 'The certificate of {{ $labels.node }} expires within two days, or has expired'
           description: 'Renew it now. Members and clients cannot connect to a node whose certificate has expired.'
-          runbook_url: docs/guides/secure.md#renew-a-certificate
+          runbook_url: docs/guides/health.md#certificates
 
       # Only the node that served a backup knows of it, and only until it restarts. The range remembers it.
       - alert: EvenkeelBackupTooOld
@@ -299,7 +299,7 @@ groups:
         annotations:
           summary: 'The TLS files of {{ $labels.node }} do not work, so the node could not start again'
           description: 'Replace the files before the node restarts. `evenkeel cluster health` says what is wrong.'
-          runbook_url: docs/guides/secure.md#renew-a-certificate
+          runbook_url: docs/guides/health.md#certificates
 
       - alert: EvenkeelBrokerEvicted
         expr: max by (job, broker) (evenkeel_broker_evicted unless on (job, node) evenkeel_raft_ready == 0) > 0
@@ -308,7 +308,7 @@ groups:
         annotations:
           summary: 'Broker {{ $labels.broker }} is evicted'
           description: 'Fix and readmit the broker, or remove it.'
-          runbook_url: docs/guides/brokers.md#evict-a-broker
+          runbook_url: docs/guides/health.md#evicted
 
       - alert: EvenkeelBrokerDiskLow
         expr: max by (job, broker) (evenkeel_broker_disk_space) == 1
@@ -317,7 +317,7 @@ groups:
         annotations:
           summary: 'Broker {{ $labels.broker }} is short of disk space'
           description: 'Enlarge its disk or delete records, before it refuses appends.'
-          runbook_url: docs/guides/brokers.md#disk-space
+          runbook_url: docs/guides/health.md#space
 
       - alert: EvenkeelBrokerDiskFull
         expr: max by (job, broker) (evenkeel_broker_disk_space) == 2
@@ -326,7 +326,7 @@ groups:
         annotations:
           summary: 'The disk of broker {{ $labels.broker }} is full, so it refuses appends'
           description: 'Enlarge its disk or delete records. The broker goes on by itself.'
-          runbook_url: docs/guides/brokers.md#disk-space
+          runbook_url: docs/guides/health.md#space
 
       - alert: EvenkeelBrokerUnreachable
         expr: max by (job, broker) (evenkeel_broker_unreachable) == 1
@@ -335,7 +335,7 @@ groups:
         annotations:
           summary: 'Other brokers cannot reach broker {{ $labels.broker }}'
           description: '`evenkeel broker list` shows the address and the reason. Correct its --advertise or the firewall.'
-          runbook_url: docs/guides/troubleshooting.md#brokers-cannot-reach-each-other
+          runbook_url: docs/guides/health.md#links
 
       - alert: EvenkeelBrokerLinkBroken
         expr: max by (job, broker, from) (evenkeel_broker_link_broken) == 1
@@ -344,7 +344,7 @@ groups:
         annotations:
           summary: 'Broker {{ $labels.from }} cannot reach broker {{ $labels.broker }}'
           description: '`evenkeel broker list` shows the address and the reason. Check the network between the two.'
-          runbook_url: docs/guides/troubleshooting.md#brokers-cannot-reach-each-other
+          runbook_url: docs/guides/health.md#links
 
       - alert: EvenkeelBrokerCertificateExpiresSoon
         expr: 2 * 86400 <= max by (job, broker) (evenkeel_broker_certificate_expiry_timestamp_seconds > 0) - time() < 14 * 86400
@@ -353,7 +353,7 @@ groups:
         annotations:
           summary: 'The certificate of broker {{ $labels.broker }} expires within 14 days'
           description: 'Renew it. The broker loads the new one without a restart.'
-          runbook_url: docs/guides/secure.md#renew-a-certificate
+          runbook_url: docs/guides/health.md#certificates
 
       - alert: EvenkeelBrokerCertificateExpiresNow
         expr: max by (job, broker) (evenkeel_broker_certificate_expiry_timestamp_seconds > 0) - time() < 2 * 86400
@@ -362,7 +362,7 @@ groups:
         annotations:
           summary: 'The certificate of broker {{ $labels.broker }} expires within two days, or has expired'
           description: 'Renew it now. Clients and followers cannot connect to a broker whose certificate has expired.'
-          runbook_url: docs/guides/secure.md#renew-a-certificate
+          runbook_url: docs/guides/health.md#certificates
 
       - alert: EvenkeelBrokerDiskUnhealthy
         expr: max by (job, broker) (evenkeel_broker_disk_health unless on (job, node) evenkeel_raft_ready == 0) > 0
@@ -371,7 +371,7 @@ groups:
         annotations:
           summary: 'Broker {{ $labels.broker }} reports a slow or failed disk'
           description: 'Check the disk. The broker gets no leaderships meanwhile.'
-          runbook_url: docs/guides/brokers.md#a-brokers-disk
+          runbook_url: docs/guides/health.md#storage
 
       - alert: EvenkeelBrokerOverCap
         expr: max by (job, broker) (evenkeel_broker_copies_over_cap unless on (job, node) evenkeel_raft_ready == 0) > 0
@@ -380,7 +380,7 @@ groups:
         annotations:
           summary: 'Broker {{ $labels.broker }} has more copies than its `maxShards`'
           description: 'If the copies have nowhere to go, add a broker or raise a cap.'
-          runbook_url: docs/guides/brokers.md#change-the-settings-of-a-running-broker
+          runbook_url: docs/guides/health.md#settings
 
       - alert: EvenkeelNeededMovesStopped
         expr: max by (job) (evenkeel_placement_stopped_moves{urgency="needed"}) > 0
@@ -389,7 +389,7 @@ groups:
         annotations:
           summary: 'Drains or re-replications have waited an hour for a pause or cancellation to end'
           description: '`evenkeel placement status` names the pause or cancellation. End it.'
-          runbook_url: docs/guides/rebalancing.md#pause
+          runbook_url: docs/guides/health.md#stops
 
       # The rules from here on read the checks of `cluster health`, which only a ready Raft leader runs.
       - alert: EvenkeelTwinCluster
@@ -399,7 +399,7 @@ groups:
         annotations:
           summary: 'Another cluster with the same id runs, so a shard can have two owners'
           description: '`evenkeel cluster health` names its nodes. Stop one of the two clusters.'
-          runbook_url: docs/guides/recovery.md#two-quorums-run
+          runbook_url: docs/guides/health.md#twins
 
       # A scrape sees the difference only while the members are at the same index or mark. The range remembers it.
       - alert: EvenkeelStatesDiffer
@@ -409,7 +409,7 @@ groups:
         annotations:
           summary: 'Two members have different states at the same index'
           description: 'Compare the hashes with `evenkeel cluster status`. Stop the member that differs, keep its directory, and replace the member.'
-          runbook_url: docs/guides/backup.md#a-nodes-disk-is-lost
+          runbook_url: docs/guides/health.md#hashes
 
       - alert: EvenkeelTokenExpiresSoon
         expr: max by (job) (evenkeel_health_check_failing{check="tokens"}) == 1
@@ -418,7 +418,7 @@ groups:
         annotations:
           summary: 'The token of a broker, or the last admin token, expires soon or has expired'
           description: '`evenkeel cluster health` names the tokens. Replace and revoke them.'
-          runbook_url: docs/guides/secure.md#tokens
+          runbook_url: docs/guides/health.md#tokens
 
       - alert: EvenkeelRestoreUnfinished
         expr: max by (job) (evenkeel_health_check_failing{check="restore"}) == 1
@@ -427,7 +427,7 @@ groups:
         annotations:
           summary: 'Shards still wait for brokers after a restore'
           description: '`evenkeel cluster health` names the brokers. Start or evict them.'
-          runbook_url: docs/guides/recovery.md#shards-wait-after-a-restore
+          runbook_url: docs/guides/health.md#restore
 
       - alert: EvenkeelCopiesLoseGround
         expr: max by (job) (evenkeel_health_check_failing{check="lag"}) == 1
@@ -436,7 +436,7 @@ groups:
         annotations:
           summary: 'Some copies fall further behind their leaders'
           description: '`evenkeel cluster health` names a copy. Raise the limits on copying, or slow the producers.'
-          runbook_url: docs/guides/rebalancing.md#follow-a-copy
+          runbook_url: docs/guides/health.md#lag
 
       - alert: EvenkeelBrokerUnresponsive
         expr: max by (job) (evenkeel_health_check_failing{check="unresponsive"}) == 1
@@ -445,7 +445,7 @@ groups:
         annotations:
           summary: 'A broker does not confirm or drain its shards, and is not evicted'
           description: '`evenkeel cluster health` names the broker. Check its log, and restart or evict it.'
-          runbook_url: docs/guides/brokers.md#unresponsive-brokers
+          runbook_url: docs/guides/health.md#unresponsive
 
       - alert: EvenkeelWorkersFail
         expr: max by (job) (evenkeel_health_check_failing{check="workers"}) == 1
@@ -454,7 +454,7 @@ groups:
         annotations:
           summary: 'Handlers of workers fail, or the last worker of a resource has crashed'
           description: '`evenkeel cluster health` names the workers. Read their logs.'
-          runbook_url: docs/guides/workers.md#workers-that-fail
+          runbook_url: docs/guides/health.md#workers
 
       - alert: EvenkeelWorkersShareAddress
         expr: max by (job) (evenkeel_health_check_failing{check="addresses"}) == 1
@@ -463,7 +463,7 @@ groups:
         annotations:
           summary: 'Workers share an address, so requests cannot find their owner'
           description: '`evenkeel cluster health` names the workers. Give each an address of its own.'
-          runbook_url: docs/guides/workers.md#several-workers-on-one-machine
+          runbook_url: docs/guides/health.md#addresses
 
       - alert: EvenkeelWorkersCrash
         expr: max by (job) (evenkeel_health_check_failing{check="crashes"}) == 1
@@ -472,7 +472,7 @@ groups:
         annotations:
           summary: 'Workers keep crashing'
           description: '`evenkeel cluster health` names the release and a worker. Read its log.'
-          runbook_url: docs/guides/workers.md#workers-that-fail
+          runbook_url: docs/guides/health.md#crashes
 
       - alert: EvenkeelRequestsFail
         expr: max by (job) (evenkeel_health_check_failing{check="requests"}) == 1
@@ -481,7 +481,7 @@ groups:
         annotations:
           summary: 'A worker is unreachable, cannot load keys or fails nearly all requests, or a rollout has halted'
           description: '`evenkeel cluster health` names the worker or release. Check its address and log, or roll back.'
-          runbook_url: docs/guides/workers.md#failing-requests-halt-a-rollout
+          runbook_url: docs/guides/health.md#requests
 
       - alert: EvenkeelAlarmsOverdue
         expr: max by (job) (evenkeel_health_check_failing{check="alarms"}) == 1
@@ -490,7 +490,7 @@ groups:
         annotations:
           summary: 'Alarms of a service are overdue'
           description: '`evenkeel cluster health` names the worker and the hash of a key. Read its log.'
-          runbook_url: docs/reference/postgres.md#alarms
+          runbook_url: docs/guides/health.md#alarms
 
       - alert: EvenkeelMovesFail
         expr: max by (job) (evenkeel_health_check_failing{check="moves"}) == 1
@@ -499,7 +499,7 @@ groups:
         annotations:
           summary: 'Moves keep failing'
           description: '`evenkeel cluster health` names a shard or broker. Check the log of that broker.'
-          runbook_url: docs/guides/rebalancing.md#when-moves-fail
+          runbook_url: docs/guides/health.md#moves
 
       - alert: EvenkeelPlacementBlocked
         expr: max by (job) (evenkeel_health_check_failing{check="placement"}) == 1
@@ -508,7 +508,7 @@ groups:
         annotations:
           summary: 'Shards wait for capacity or for a broker, or the planner fails'
           description: '`evenkeel cluster health` names the cause, and what to do.'
-          runbook_url: docs/guides/troubleshooting.md#why-does-nothing-move
+          runbook_url: docs/guides/health.md#placement
 
       - alert: EvenkeelZonePolicyBroken
         expr: max by (job) (evenkeel_health_check_failing{check="zones"}) == 1
@@ -517,7 +517,7 @@ groups:
         annotations:
           summary: 'Some shards break their zone policy'
           description: 'Run `evenkeel placement plan` to see why. Run brokers in more zones, or choose another policy.'
-          runbook_url: docs/guides/zones.md#choose-a-policy
+          runbook_url: docs/guides/health.md#zones
 
       - alert: EvenkeelConstraintsUnmet
         expr: max by (job) (evenkeel_health_check_failing{check="constraints"}) == 1
@@ -526,4 +526,4 @@ groups:
         annotations:
           summary: 'A resource lacks brokers that meet its constraints, or has copies elsewhere'
           description: '`evenkeel cluster health` names the resource. Start or label brokers, or alter the resource.'
-          runbook_url: docs/guides/resources.md#place-copies-by-label-or-zone
+          runbook_url: docs/guides/health.md#constraints

@@ -1,8 +1,8 @@
-import { MODES } from '../../../../placement/model/broker/broker.ts';
 import { bytesText } from '../../../platform/text/byte-sizes.ts';
 import { releaseOf } from '../../../../placement/model/broker/traits.ts';
 import { hasWorkerLabel } from '../../../../placement/model/broker/workers.ts';
-import { findingLines, modeLines } from '../../../views/broker-modes.ts';
+import { drainLines, findingLines, modeLines } from '../../../views/broker-modes.ts';
+import { stateWords } from '../../../views/broker-state.ts';
 import { durationText } from '../../../views/duration.ts';
 import { linkLines } from '../../../protocol/link-text.ts';
 import { firstLines } from '../../../platform/text/lists.ts';
@@ -50,16 +50,8 @@ export function brokerTable(brokers: readonly BrokerItem[], nowMs: number | null
 }
 
 function marksText(broker: BrokerItem): string {
-  const disk = broker.disk === 'slow' && broker.diskSpace === 'full' ? 'full' : broker.disk;
-  return [
-    ...MODES.filter((mode) => broker[mode] !== undefined),
-    ...[broker.shutdown, broker.evicted && 'evicted', disk && `disk-${disk}`].filter(Boolean),
-    ...(broker.unreachable === true ? ['unreachable'] : []),
-    ...(broker.keptRecords === undefined ? [] : ['kept-copies']),
-    ...(broker.waitsFor === undefined ? [] : ['waits-for-deploy']),
-    ...(broker.registered === undefined ? [] : ['set']),
-    ...(broker.copies > (broker.maxShards ?? Infinity) ? ['over-cap'] : []),
-  ].join(',');
+  const words = [...stateWords(broker), ...(broker.registered === undefined ? [] : ['set'])];
+  return words.map((word) => word.replaceAll(' ', '-')).join(',');
 }
 
 /** The broker's row, and a line for each of its modes and overrides. */
@@ -69,6 +61,7 @@ export function brokerText(broker: BrokerItem, nowMs: number | null, wallMs: num
     return `an operator has set its ${key}; it registered with ${own}`;
   });
   const notes = [
+    ...drainLines(broker, broker.copies),
     ...modeLines(broker, nowMs),
     ...findingLines(broker),
     ...vitalLines(broker, wallMs),

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { HealthCheck } from '../../../../../src/health/table.ts';
+import type { HealthCheck } from '../../../../../src/health/check.ts';
 import { HandState, NO_CONCERNS } from '../../../../support/fakes/hand-state.ts';
 import { Callers } from '../callers.ts';
 
@@ -69,7 +69,7 @@ describe('cluster.health', () => {
     change();
     const lines = await failures();
     expect(lines).toEqual([expect.stringContaining(text)]);
-    expect(lines[0]).toMatch(/ \(docs\/guides\/\w+\.md\)$/);
+    expect(lines[0]).toMatch(/ \(docs\/guides\/health\.md#\w+\)$/);
   });
 
   it('says what it found in the checks of the group that pass', async () => {
@@ -113,7 +113,7 @@ describe('cluster.health', () => {
     const text = checks.map(({ detail }) => detail).join('\n');
     expect(checks[0]).toMatchObject({
       ok: false,
-      detail: expect.stringMatching(/1 of 2 voters.*backup\.md/),
+      detail: expect.stringMatching(/1 of 2 voters.*health\.md#leader/),
     });
     expect(checks.filter(({ ok, unknown }) => !ok && unknown).map(({ name }) => name)).toEqual([
       'leaders',
