@@ -17,6 +17,7 @@ import type { Memo } from '../memo.ts';
 import type { Run } from '../follow.ts';
 import { Planner } from '../planner.ts';
 import { Cluster, obstacleTo, Pass, stopWait, type QueuedMove } from '../walk/index.ts';
+import { withAfterMoves } from './after-moves.ts';
 
 /**
  * Up to this many steps, a plan explains the placement of each new shard with counts. A larger plan only
@@ -104,7 +105,7 @@ function describe(
     nextDeadlineMs,
     // Measuring the levels reads all rows, so it is done only if the caller reads them.
     get levels() {
-      return (levels ??= withBytesAfter(measure(snapshot), entries));
+      return (levels ??= withAfterMoves(measure(snapshot), entries));
     },
   };
 }
@@ -140,19 +141,6 @@ export function describeMove(
   if (stop !== undefined) pass.wait(row, stopWait(stop), stopText(stop));
   if (state === 'awaits_approval') pass.wait(row, state, WAITS[state]);
   return Object.assign(move, { state, why: explainer.why(move) });
-}
-
-function withBytesAfter(levels: Levels, moves: readonly QueuedMove[]): Levels {
-  if (levels.bytesTotal === undefined || moves.length === 0) return levels;
-  const bytes = new Map(Object.entries(levels.bytesTotal));
-  const add = (id: string | null, change: number): void => {
-    if (id !== null) bytes.set(id, (bytes.get(id) ?? 0) + change);
-  };
-  for (const { row, to, drops, adds } of moves) {
-    if (adds) add(to, row.sizeBytes ?? 0);
-    add(drops, -(row.sizeBytes ?? 0));
-  }
-  return { ...levels, bytesAfterMoves: Object.fromEntries(bytes) };
 }
 
 /** Adds counts to the explanation of each placement and promotion. The counts are those after all placements. */

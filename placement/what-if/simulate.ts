@@ -87,7 +87,7 @@ export interface Phase extends Findings {
   /** The proven minimum of the phase's leadership moves; `null` if it cannot be proven. */
   readonly minimumLeaderMoves: number | null;
   readonly levels: Levels;
-  /** The zones whose loss would stop the appends of more shards than before the phase. Absent if there is none. */
+  /** The zones whose loss would stop the appends of more shards than before the phase, or than before all events that came at once. Absent if there is none. */
   readonly zoneRisks?: readonly ZoneRisk[];
   readonly cluster: ClusterFile;
 }
@@ -127,8 +127,8 @@ export function simulate(
   const planner = plannerOf(cluster);
   const phases: Phase[] = [];
   const events = [null, ...given];
+  let lossesBefore = measureLevels(cluster.snapshot()).zoneLosses;
   for (const [i, event] of events.entries()) {
-    const lossesBefore = (phases.at(-1)?.levels ?? measureLevels(cluster.snapshot())).zoneLosses;
     const byHand = event === null ? [] : happen(cluster, event, i);
     log.update();
     const untilMs = cluster.nowMs + (events[i + 1]?.afterMs ?? Infinity);
@@ -141,7 +141,11 @@ export function simulate(
       passes,
       virtualMs: cluster.virtualMs,
     };
-    const zoneRisks = lossesBefore === undefined ? [] : raisedLosses(lossesBefore, levels.zoneLosses ?? []);
+    // Events without a pass between them are one change, such as the loss of a zone, so they are judged together.
+    const isHalfway = passes === 0 && i + 1 < events.length;
+    const zoneRisks =
+      lossesBefore === undefined || isHalfway ? [] : raisedLosses(lossesBefore, levels.zoneLosses ?? []);
+    if (!isHalfway) lossesBefore = levels.zoneLosses;
     const result = {
       waiting,
       unplaceable,
@@ -194,10 +198,21 @@ function passesToPlace({ resources, assignments }: ClusterFile): number {
   return assignments.length < resources.reduce((sum, { shards }) => sum + shards, 0) ? 1 : 0;
 }
 
-/** Returns a file without assignments as the cluster that it would become. Any other file is returned as it is. */
+/**
+ * Returns a file with a place for each shard that has none, if the planner finds one. The other shards stay where they are.
+ * A file without assignments becomes the cluster at rest.
+ */
 export function placedFirst(file: ClusterFile): ClusterFile {
-  if (file.assignments.length > 0) return file;
-  return simulate(file, { events: [], omitZeros: true }).phases[0]!.cluster;
+  const passes = passesToPlace(file);
+  if (passes === 0) return file;
+  const maxPasses = Math.min(passes, DEFAULT_MAX_PASSES);
+  const { cluster } = simulate(file, { events: [], maxPasses, omitZeros: true }).phases[0]!;
+  if (file.assignments.length === 0) return cluster;
+  const known = new Map(file.assignments.map((row) => [row.shard, row]));
+  return {
+    ...file,
+    assignments: cluster.assignments.map(({ aim: _aim, ...placed }) => known.get(placed.shard) ?? placed),
+  };
 }
 
 function happen(cluster: WhatIfCluster, event: WhatIfEvent, number: number): WhatIfStep[] {

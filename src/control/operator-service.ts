@@ -1,4 +1,10 @@
-import { assignmentRow, protectionProblem, splitShard, type FinalAct } from '../../placement/model/index.ts';
+import {
+  assignmentRow,
+  isServing,
+  protectionProblem,
+  splitShard,
+  type FinalAct,
+} from '../../placement/model/index.ts';
 import type { OperatorAnswer } from '../../placement/walk/index.ts';
 import { type RowResult } from '../command/index.ts';
 import {
@@ -68,6 +74,7 @@ export function serveOperators(
     leaderTerm().reports.shards.catchUps.of(
       shard === undefined ? state.moving.keys() : [shard],
       leaderTerm().nowMs(),
+      (id) => isServing(state.brokers.get(id)),
     ),
   );
   node.serve('broker.contacts', async () => brokerContacts(leaderTerm(), state));

@@ -7,6 +7,14 @@ export function eventText(event: string): string {
   return event === 'broker_drained' ? 'drain began' : event.replaceAll('_', ' ');
 }
 
+/** What the time line of the console calls the end of a move, by the event that tells it. */
+export const OUTCOMES: Readonly<Partial<Record<string, 'finished move' | 'given up' | 'failover'>>> = {
+  move_finished: 'finished move',
+  move_abandoned: 'given up',
+  move_cancelled: 'given up',
+  leader_promoted: 'failover',
+};
+
 /** Returns the runs of consecutive numbers, in order. */
 export function shardRanges(shards: readonly number[]): { readonly from: number; readonly to: number }[] {
   const ranges: { from: number; to: number }[] = [];
@@ -25,8 +33,8 @@ export function mentions(row: HistoryEvent, text: string): boolean {
   const wanted = text.toLowerCase();
   return (
     keys.some((key) => keyHasText(key, text)) ||
-    [event, eventText(event), ...brokers, detail, because ?? '', by ?? ''].some((own) =>
-      own.toLowerCase().includes(wanted),
+    [event, eventText(event), OUTCOMES[event] ?? '', ...brokers, detail, because ?? '', by ?? ''].some(
+      (own) => own.toLowerCase().includes(wanted),
     )
   );
 }

@@ -5,7 +5,7 @@ import { atOnce, readChanges, sourceOf } from '../../console/src/what-if/changes
 import { preview, type Preview } from '../../console/src/what-if/preview.ts';
 import { parseClusterFile, parseEvents } from '../../src/cluster-file/index.ts';
 import { planFile, simulate } from '../../placement/what-if/index.ts';
-import type { ClusterFile } from '../../placement/model/index.ts';
+import { raisedLosses, type ClusterFile } from '../../placement/model/index.ts';
 import { fileOf, JOBS, JOBS_LABEL } from './cluster.ts';
 
 function tried(cluster: ClusterFile, ...sources: string[]): Preview {
@@ -134,4 +134,15 @@ it('a change applies to the cluster as the earlier ones have left it', () => {
     readChanges(sources, RACKS.brokers).flatMap(({ events }) => events);
   expect(eventsOf('add:1:c', 'lose-zone:c').slice(1)).toEqual([{ down: 'c1' }, { down: 'new1' }]);
   expect(eventsOf('lose-zone:a', 'lose:a1', 'lose-zone:a')).toEqual([{ down: 'a1' }, { down: 'a2' }]);
+});
+
+it('simulate judges the loss of a zone against the whole cluster, and not against a half-lost zone', () => {
+  const events = parseEvents(JSON.stringify(atOnce([{ down: 'a1' }, { down: 'a2' }])), '');
+  const { phases } = simulate(RUNNING_RACKS, { events });
+  const before = phases[0].levels.zoneLosses;
+  expect(phases.map(({ zoneRisks = [] }) => zoneRisks)).toEqual([
+    [],
+    [],
+    raisedLosses(before, phases[2].levels.zoneLosses),
+  ]);
 });

@@ -35,9 +35,9 @@ it('joins the start of a move with its end, and tells how it ended', () => {
       outcome,
     ]),
   ).toEqual([
-    ['b1', 'b2', '0.00', '0.50', 'finished'],
-    ['b1', 'b10', '0.25', '0.75', 'failed'],
-    ['b1', 'b2', '0.75', '0.75', 'promoted'],
+    ['b1', 'b2', '0.00', '0.50', 'finished move'],
+    ['b1', 'b10', '0.25', '0.75', 'given up'],
+    ['b1', 'b2', '0.75', '0.75', 'failover'],
     ['b2', 'b1', '1.00', '1.00', 'open'],
   ]);
 });

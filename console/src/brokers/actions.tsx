@@ -2,7 +2,7 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Broker } from '../../../placement/model/index.ts';
 import type { AdminResult } from '../../../src/client/index.ts';
-import { modeLines } from '../../../src/views/broker-modes.ts';
+import { deadDrainText, modeLines } from '../../../src/views/broker-modes.ts';
 import { useQuery } from '../data/query.ts';
 import { asCallError, CallError } from '../data/rpc.ts';
 import { call } from '../data/session.ts';
@@ -11,7 +11,7 @@ import { Confirm, CONFIRM_FORM, type Action } from '../ui/confirm.tsx';
 import { Loaded } from '../ui/loaded.tsx';
 import { atOnce } from '../what-if/changes.ts';
 import { Simulated } from '../what-if/simulated.tsx';
-import { stateOf } from './state.ts';
+import { isGone, isWorker, stateOf } from './state.ts';
 
 const HOUR_MS = 3_600_000;
 /** As `--for` takes them. */
@@ -167,7 +167,15 @@ export function BrokerDialog({
     params: { forMs, ...(reason !== '' && { reason }) },
     flags: ['--for', duration, ...(reason === '' ? [] : ['--reason', reason])],
   };
-  const offered = action(id, terms);
+  const waits =
+    verb === 'Drain' && isGone(data?.broker ?? seen) && !isWorker(seen) && data?.broker.copies !== 0;
+  const offered = {
+    ...action(id, terms),
+    ...(waits && {
+      effect: `${deadDrainText(id)}.`,
+      done: `The drain of ${id} waits, because ${id} does not run.`,
+    }),
+  };
   // The page may lag behind, so the action reads the broker once more.
   const run = async (): Promise<unknown> => {
     const obstacle = await call('broker.show', { id }).then(
@@ -206,7 +214,7 @@ export function BrokerDialog({
         </div>
       )}
       {verb === 'Maintenance' && <Obstacles id={id} />}
-      <Moves event={event(id, forMs)} />
+      {!waits && <Moves event={event(id, forMs)} />}
     </Confirm>
   );
 }

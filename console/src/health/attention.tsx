@@ -1,9 +1,11 @@
 import type { JSX } from 'preact';
+import { lastAnswer } from '../data/last-answers.ts';
 import { href } from '../data/route.ts';
 import { session } from '../data/session.ts';
 import { useStore } from '../data/store.ts';
 import { Badge, Card, Command, Facts, Sentence } from '../ui/parts.tsx';
 import { counted, timeText } from '../ui/text.ts';
+import { HEALTH } from './health.ts';
 import { LOOKS, verdictOf, type Check, type Finding } from './verdict.ts';
 
 /** The verdict, and under it each finding with its view, its command and its guide. */
@@ -13,13 +15,15 @@ export function Attention({ checks }: { readonly checks: readonly Check[] }): JS
   const passed = checks.filter(({ ok, note }) => ok && note !== true);
   // An old "all is well" must not stay green. Bad news stays, because the node that reports it may be right.
   const isOld = staleSinceMs !== null && (link === 'lost' || level !== 'outage');
+  // Bad news may have been read after the last time at which a quorum confirmed the state.
+  const readAtMs = level === 'outage' || level === 'unknown' ? lastAnswer(...HEALTH)?.readAtMs : undefined;
   const { tone, headline } = LOOKS[isOld ? 'unknown' : level];
   return (
     <>
       <section class={`verdict ${tone}`} aria-label="Verdict">
         <div aria-live="polite">
           <h2>{headline}</h2>
-          <p>{isOld ? `As of ${timeText(staleSinceMs)}: ${summary}` : summary}</p>
+          <p>{isOld ? `As of ${timeText(readAtMs ?? staleSinceMs)}: ${summary}` : summary}</p>
         </div>
         <details class="passed">
           <summary>{counted(passed.length, 'check passes', 'checks pass')}</summary>

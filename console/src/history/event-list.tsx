@@ -37,14 +37,20 @@ const COLUMNS: readonly Column<HistoryEvent>[] = [
 ];
 
 /** @param props.events The oldest first, as the API has them. The list shows the newest first. */
-export function EventList({ events }: { readonly events: readonly HistoryEvent[] }): JSX.Element {
+export function EventList({
+  events,
+  pageRows = 25,
+}: {
+  readonly events: readonly HistoryEvent[];
+  readonly pageRows?: number;
+}): JSX.Element {
   return (
     <Table
       label="List of events"
       rows={events.toReversed()}
       columns={COLUMNS}
       keyOf={({ id }) => id}
-      pageRows={25}
+      pageRows={pageRows}
     />
   );
 }

@@ -11,11 +11,12 @@ const HEAD_LANES = ['', 'Raft', 'Cluster'];
 /** One event may stand for thousands of promotions, which would all be the same line. */
 const MAX_JOURNEYS = 2_000;
 
-const OUTCOME_WORDS: Readonly<Record<Journey['outcome'], string>> = {
-  finished: 'finished move',
-  open: 'no end in these events',
-  failed: 'given up',
-  promoted: 'failover',
+/** The style of each outcome. */
+const CLASSES: Readonly<Record<Journey['outcome'], string>> = {
+  'finished move': 'finished',
+  open: 'open',
+  'given up': 'failed',
+  failover: 'promoted',
 };
 
 /** Draws each move as a line from the lane of its source to the lane of its destination. */
@@ -83,7 +84,7 @@ export function Lanes({ line }: { readonly line: TimeLine }): JSX.Element {
             </svg>
           ))}
           {journeys.slice(-MAX_JOURNEYS).map(({ from, to, start, end, outcome, text }, i) => (
-            <g key={i} class={`journey ${outcome}`}>
+            <g key={i} class={`journey ${CLASSES[outcome]}`}>
               <title>{text}</title>
               <line x1={x(start)} x2={x(end)} y1={y(from)} y2={y(to)} />
               <circle cx={x(end)} cy={y(to)} r={3.5} />
@@ -99,13 +100,13 @@ export function Lanes({ line }: { readonly line: TimeLine }): JSX.Element {
       </div>
       <footer class="row apart">
         <ul class="legend">
-          {Object.entries(OUTCOME_WORDS).map(([outcome, text]) => (
+          {Object.entries(CLASSES).map(([outcome, name]) => (
             <li key={outcome}>
-              <svg class={`journey ${outcome}`} width={30} height={10} aria-hidden="true">
+              <svg class={`journey ${name}`} width={30} height={10} aria-hidden="true">
                 <line x1={0} x2={24} y1={5} y2={5} />
                 <circle cx={24} cy={5} r={3.5} />
               </svg>
-              {text}
+              {outcome === 'open' ? 'no end in these events' : outcome}
             </li>
           ))}
           <li>

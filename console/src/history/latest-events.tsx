@@ -5,7 +5,9 @@ import { Loaded } from '../ui/loaded.tsx';
 import { Card, Empty } from '../ui/parts.tsx';
 import { EventList } from './event-list.tsx';
 
-const LATEST_EVENTS = 10;
+/** One failover has an event for each resource and new leader. */
+const LATEST_EVENTS = 100;
+const SHOWN_EVENTS = 10;
 
 export function LatestEvents({
   filter,
@@ -16,7 +18,20 @@ export function LatestEvents({
   return (
     <Card title="Latest events" aside={<a href={href('history', filter)}>Its whole history</a>}>
       <Loaded query={query}>
-        {({ items }) => (items.length > 0 ? <EventList events={items} /> : <Empty title="No events" />)}
+        {({ items, next }) =>
+          items.length === 0 ? (
+            <Empty title="No events" />
+          ) : (
+            <>
+              <EventList events={items} pageRows={SHOWN_EVENTS} />
+              {next !== null && (
+                <footer class="muted">
+                  These are the latest {LATEST_EVENTS}. Its whole history has more.
+                </footer>
+              )}
+            </>
+          )
+        }
       </Loaded>
     </Card>
   );

@@ -1,5 +1,5 @@
 import type { AdminResult } from '../../../src/client/index.ts';
-import { eventText } from '../../../src/views/history-names.ts';
+import { eventText, OUTCOMES } from '../../../src/views/history-names.ts';
 import { compareNames, shortName, timeText } from '../ui/text.ts';
 import type { HistoryEvent } from './event-list.tsx';
 
@@ -8,13 +8,6 @@ const TO_SCALE_MS = 200;
 /** The least distance between two times on the axis, as a part of its width. */
 const TICK_DISTANCE = 0.11;
 
-/** The end of a move, by the event that tells it. */
-const OUTCOMES: Readonly<Record<string, Journey['outcome']>> = {
-  move_finished: 'finished',
-  move_abandoned: 'failed',
-  move_cancelled: 'failed',
-  leader_promoted: 'promoted',
-};
 /** These come by the hundred, and the lines show what matters of them. */
 const UNMARKED = new Set(['in_sync', 'out_of_sync', 'copy_dropped', 'shards_placed', 'omitted']);
 
@@ -24,7 +17,7 @@ export interface Journey {
   readonly to: string;
   readonly start: number;
   readonly end: number;
-  readonly outcome: 'finished' | 'failed' | 'promoted' | 'open';
+  readonly outcome: NonNullable<(typeof OUTCOMES)[string]> | 'open';
   readonly text: string;
 }
 
@@ -107,10 +100,10 @@ function journeysOf(placed: readonly { readonly event: HistoryEvent; readonly at
       else {
         const begun = open.get(shard);
         open.delete(shard);
-        if (begun !== undefined && outcome === 'promoted')
-          ended.push({ ...begun, end: at, outcome: 'failed' });
+        if (begun !== undefined && outcome === 'failover')
+          ended.push({ ...begun, end: at, outcome: 'given up' });
         ended.push({
-          ...((outcome !== 'promoted' && begun) || { from, to, start: at }),
+          ...((outcome !== 'failover' && begun) || { from, to, start: at }),
           end: at,
           outcome,
           text,

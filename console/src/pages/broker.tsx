@@ -5,6 +5,7 @@ import type { AdminResult } from '../../../src/client/index.ts';
 import { bytesText } from '../../../src/platform/text/byte-sizes.ts';
 import { BrokerButtons, BrokerDialog, type Asked } from '../brokers/actions.tsx';
 import { leaseText, loadShareText, notesOf } from '../brokers/columns.tsx';
+import { DrainWait } from '../brokers/drain-wait.tsx';
 import type { Loads } from '../brokers/reads.ts';
 import { isGone, isWorker, labelTexts, servicesOf, stateOf, type BrokerItem } from '../brokers/state.ts';
 import { useQuery } from '../data/query.ts';
@@ -46,6 +47,7 @@ export function Broker({ subject: id }: Route): JSX.Element {
           <>
             <RoleNote acts="drain or cordon it, or begin its maintenance" />
             <Figures broker={broker} nowMs={nowMs} loads={levels?.load} />
+            {broker.drain && !isGone(broker) && !isLimited() && <DrainWait id={id} />}
             <div class="halves">
               <Led broker={broker} levels={levels} />
               <Settings broker={broker} isFile={signedIn.identity?.file !== null} />

@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import { useMemo, useState } from 'preact/hooks';
+import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { AdminResult } from '../../../src/client/index.ts';
 import { BROKERS, COPY_TOTALS, LOADS, useBrokers } from '../brokers/reads.ts';
 import { both, readOf, useQuery } from '../data/query.ts';
@@ -21,7 +21,6 @@ import { Loaded } from '../ui/loaded.tsx';
 import { Card, Empty, Loading, Page } from '../ui/parts.tsx';
 import { RoleNote } from '../ui/role-note.tsx';
 import { timeText } from '../ui/text.ts';
-import { Simulated } from '../what-if/simulated.tsx';
 
 export const PLAN = readOf('placement.plan', { omitZeros: true });
 const COMPARED = readOf('placement.shares', { limit: COMPARED_STREAMS });
@@ -37,13 +36,19 @@ export function Plan(): JSX.Element {
   // The action is kept as it was offered, so that an approval names the layout that the operator has seen.
   const [asked, setAsked] = useState<Action | null>(null);
   const offered = plan.data && isOperator ? planActions(plan.data) : [];
+  // An approval removes the button that had the focus.
+  useEffect(() => {
+    if (document.activeElement === document.body)
+      document.querySelector('main')?.focus({ preventScroll: true });
+  }, [offered.length, asked]);
   return (
     <Page
       title="Plan"
       lead="Every move that is still to come, and where it leads."
-      aside={offered.map(({ verb, ...action }) => (
+      aside={offered.map(({ verb, ...action }, place) => (
+        // A button that turns into its opposite stays the same element, and so keeps the focus.
         <button
-          key={verb}
+          key={place}
           type="button"
           class={verb === 'Approve' ? 'primary' : ''}
           onClick={() => setAsked(action)}
@@ -56,6 +61,12 @@ export function Plan(): JSX.Element {
       <Loaded query={both(plan, status)}>
         {([found, progress]) => (
           <>
+            {found.paused && found.moves.length > 0 && (
+              <p class="notice">
+                Placement is paused, so these moves wait. Resume it to let them start, or to approve them if
+                the policy asks for that.
+              </p>
+            )}
             <Outlook plan={found} />
             <div class="halves">
               <Card title="Layout">
@@ -98,16 +109,6 @@ function Outlook({ plan }: { readonly plan: Planned }): JSX.Element {
     (plan.planningForMs ?? plan.postponed) === undefined
       ? preview
       : 'This layout stands until the next one is computed. ';
-  const isFile = useStore(session).identity?.file !== null;
-  const placesShards = plan.steps.some(({ step }) => step === 'place');
-  // The moves leave out new shards. A cluster places those at once, but in a file they stay without a place.
-  if (isFile && placesShards && plan.moves.length === 0)
-    return (
-      <>
-        <p class="notice">The file has shards without a place. This is where they would go.</p>
-        <Simulated events={[]} />
-      </>
-    );
   return (
     <Card
       title={headline(plan.moves, plan.minimumLeaderMoves)}
@@ -121,7 +122,12 @@ function Outlook({ plan }: { readonly plan: Planned }): JSX.Element {
         <Loaded query={both(both(leaders, copies), brokers)}>
           {([shares, { items }]) => {
             const sides = sidesOf(plan, ...shares, items);
-            return sides ? <Measured plan={plan} sides={sides} /> : <Loading />;
+            if (sides) return <Measured plan={plan} sides={sides} />;
+            return plan.levels.afterMoves ? (
+              <Loading />
+            ) : (
+              <Empty title="The Raft leader's release does not compute the counts afterwards" />
+            );
           }}
         </Loaded>
       )}

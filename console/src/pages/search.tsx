@@ -6,17 +6,19 @@ import { both, useQuery } from '../data/query.ts';
 import type { Route } from '../data/route.ts';
 import { RESOURCES } from '../resources/reads.ts';
 import { keyOf, kindOf } from '../resources/state.ts';
-import { find, type Found } from '../search/find.ts';
+import { find, findsNodes, type Found } from '../search/find.ts';
 import { KeyOwner } from '../search/key-owner.tsx';
 import { Loaded } from '../ui/loaded.tsx';
 import { Card, Empty, Page, ResourceLink, ShardLink } from '../ui/parts.tsx';
 import { Table } from '../ui/table.tsx';
 import { capitalized, counted, shortName } from '../ui/text.ts';
+import { CLUSTER_STATUS, Quorum } from './nodes.tsx';
 
 const PAGE_ROWS = 20;
 
 export function SearchResults({ query }: Route): JSX.Element {
   const text = query.get('q') ?? '';
+  const hasNodes = findsNodes(text, useQuery(...CLUSTER_STATUS).data?.members);
   return (
     <Page
       title="Search"
@@ -27,18 +29,31 @@ export function SearchResults({ query }: Route): JSX.Element {
         </>
       }
     >
+      {hasNodes && <Quorum />}
       <Loaded query={both(useBrokers(), useQuery(...RESOURCES))}>
         {([brokers, resources]) => (
-          <Results found={find(text, brokers.items, resources.items)} nowMs={brokers.nowMs} />
+          <Results
+            found={find(text, brokers.items, resources.items)}
+            nowMs={brokers.nowMs}
+            hasNodes={hasNodes}
+          />
         )}
       </Loaded>
     </Page>
   );
 }
 
-function Results({ found, nowMs }: { readonly found: Found; readonly nowMs: number | null }): JSX.Element {
+function Results({
+  found,
+  nowMs,
+  hasNodes,
+}: {
+  readonly found: Found;
+  readonly nowMs: number | null;
+  readonly hasNodes: boolean;
+}): JSX.Element {
   const { brokers, resources, shards, tooSmall, keys } = found;
-  if ([brokers, resources, shards, keys].every(({ length }) => length === 0))
+  if (!hasNodes && [brokers, resources, shards, keys].every(({ length }) => length === 0))
     return (
       <Empty title="Nothing matches">
         {tooSmall.length === 0

@@ -96,6 +96,7 @@ function Place({ row, found }: { readonly row: Assignment; readonly found: Expla
   const { replicationFactor = row.replicas.length, minInSync = 1, durable = true } = resource ?? {};
   const isLost = (id: string): boolean => brokers.has(id) && isGone(brokers.get(id)!);
   const inSync = row.inSync.filter((id) => !isLost(id)).length;
+  const lost = inSync < replicationFactor ? row.replicas.filter(isLost) : [];
   const isStale = useStore(session).staleSinceMs !== null;
   const seen = shardStateOf(found.condition, { lacksCopy: inSync < replicationFactor, isStale });
   const hasWorker = isWorker(brokers.get(row.leader) ?? {});
@@ -119,6 +120,8 @@ function Place({ row, found }: { readonly row: Assignment; readonly found: Expla
             tone={inSync < replicationFactor && 'warn'}
           >
             {minInSync > 1 ? `appends need ${minInSync}` : 'on brokers that are up'}
+            {lost.length > 0 &&
+              `; it waits for ${lost.join(', ')}, which ${lost.length === 1 ? 'is' : 'are'} down`}
           </Figure>
         )}
         {row.load !== undefined && (

@@ -82,9 +82,19 @@ export function Shards({ query }: Route): JSX.Element {
               {found.items.length === 0 ? (
                 <Empty
                   title={
-                    isStale ? 'It is not known which shards are served' : (chosen?.none ?? 'No such shards')
+                    isStale
+                      ? 'It is not known which shards are served'
+                      : q.trim() === ''
+                        ? (chosen?.none ?? 'No such shards')
+                        : 'No name in this list matches the filter'
                   }
                 >
+                  {q.trim() !== '' && (
+                    <p>
+                      The filter looks only at the names of shards.{' '}
+                      <a href={hrefWith({ q: null, after: null })}>Clear the filter</a>
+                    </p>
+                  )}
                   <a href={href('levels')}>See where the shards are</a>
                 </Empty>
               ) : (

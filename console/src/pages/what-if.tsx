@@ -13,6 +13,8 @@ import { ChangeForm } from '../what-if/change-form.tsx';
 import { atOnce, readChanges } from '../what-if/changes.ts';
 import { Simulated } from '../what-if/simulated.tsx';
 
+/** What `evenkeel console -f -` calls its file. */
+const STANDARD_INPUT = 'standard input';
 const EVENTS_FILE = 'events.json';
 
 export const WHAT_IF_READS = [BROKERS, POLICY];
@@ -42,6 +44,7 @@ interface Props {
 function Trial({ sources, brokers, policy }: Props): JSX.Element {
   const changes = readChanges(sources, brokers);
   const tried = changes.flatMap(({ events }) => events);
+  const faulty = changes.find(({ isFaulty }) => isFaulty);
   const waitsForOperator = policy.paused || policy.approval !== 'none';
   const events = atOnce([
     ...(waitsForOperator ? [{ setPolicy: { paused: false, approval: 'none' } }] : []),
@@ -49,7 +52,7 @@ function Trial({ sources, brokers, policy }: Props): JSX.Element {
   ]);
   return (
     <>
-      <Card title="Changes" aside={tried.length > 0 && <Save events={events} />}>
+      <Card title="Changes" aside={tried.length > 0 && !faulty && <Save events={events} />}>
         <ChangeForm
           brokers={brokers}
           onAdd={(source) => location.assign(hrefWith({ change: [...sources, source] }))}
@@ -57,9 +60,9 @@ function Trial({ sources, brokers, policy }: Props): JSX.Element {
         {changes.length > 0 && (
           <footer class="row apart">
             <ul class="row" aria-label="Chosen changes">
-              {changes.map(({ source, text, events: own }, i) => (
+              {changes.map(({ source, text, isFaulty, events: own }, i) => (
                 <li key={`${i} ${source}`} class="chip">
-                  {own.length === 0 ? `${text} (has no effect)` : text}
+                  {own.length === 0 && !isFaulty ? `${text} (has no effect)` : text}
                   <a
                     href={hrefWith({ change: sources.toSpliced(i, 1) })}
                     aria-label={`Remove: ${text}`}
@@ -78,7 +81,11 @@ function Trial({ sources, brokers, policy }: Props): JSX.Element {
           </footer>
         )}
       </Card>
-      {tried.length > 0 ? (
+      {faulty ? (
+        <p class="notice bad" role="alert">
+          This cannot be planned. {faulty.text}
+        </p>
+      ) : tried.length > 0 ? (
         <Simulated events={events} />
       ) : changes.length > 0 ? (
         <Empty title="Nothing would change">
@@ -113,7 +120,7 @@ function Save({ events }: { readonly events: readonly object[] }): JSX.Element {
       <Command
         line={commandLine([
           'simulate',
-          ...(file === null ? ['--live'] : ['-f', file]),
+          ...(file === null ? ['--live'] : ['-f', file === STANDARD_INPUT ? '-' : file]),
           '--events',
           EVENTS_FILE,
         ])}

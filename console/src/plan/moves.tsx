@@ -7,7 +7,8 @@ import { Table, type Column } from '../ui/table.tsx';
 import { counted, numberText, words } from '../ui/text.ts';
 
 /** A move of a plan, or of a simulation, which has neither `state` nor `why`. */
-export type Move = Omit<PlannedMove, 'state' | 'why'> & Partial<Pick<PlannedMove, 'state' | 'why'>>;
+export type Move = Omit<PlannedMove, 'state' | 'why'> &
+  Partial<Pick<PlannedMove, 'state' | 'why'>> & { readonly isPromotion?: true };
 
 const REASONS: Readonly<Record<string, string>> = {
   new: 'a shard has no place yet',
@@ -64,7 +65,10 @@ export function MovesByReason({ moves }: { readonly moves: readonly Move[] }): J
       columns={[
         { name: 'Reason', cell: (reason) => <strong>{reasonText(reason)}</strong> },
         { name: 'Meaning', kind: 'text', cell: (reason) => <span class="muted">{REASONS[reason]}</span> },
-        column('Leader moves', ({ role }) => role === 'leader'),
+        ...(moves.some(({ isPromotion }) => isPromotion)
+          ? [column('Promotions', ({ isPromotion }) => isPromotion === true)]
+          : []),
+        column('Leader moves', ({ role, isPromotion }) => role === 'leader' && !isPromotion),
         column('New copies', ({ copies }) => copies),
         column('Drops', ({ drops }) => drops !== null),
       ]}

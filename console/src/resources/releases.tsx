@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 import { useContext } from 'preact/hooks';
 import { releaseOf } from '../../../placement/model/index.ts';
+import { countCrashes } from '../../../src/views/crash-counts.ts';
 import { isGone, type BrokerItem } from '../brokers/state.ts';
 import { Health } from '../health/health.ts';
 import { Badge, Card } from '../ui/parts.tsx';
@@ -35,7 +36,10 @@ export function ReleasesCard({ resource, workers, owned }: Props): JSX.Element |
   const all = (release: string): BrokerItem[] => workers.filter((worker) => releaseOf(worker) === release);
   const running = (release: string): BrokerItem[] => all(release).filter((worker) => !isGone(worker));
   const releases = [...new Set(workers.map(releaseOf))]
-    .filter((release) => running(release).length > 0 || troubleOf(release) !== undefined)
+    .filter(
+      (release) =>
+        running(release).length > 0 || troubleOf(release) !== undefined || countCrashes(all(release)) > 0,
+    )
     .sort(compareNames);
   if (releases.length === 0) return null;
   const columns: Column<string>[] = [
@@ -47,11 +51,10 @@ export function ReleasesCard({ resource, workers, owned }: Props): JSX.Element |
       kind: 'number',
       cell: (release) => numberText(sum(running(release).map(({ id }) => owned.get(id) ?? 0))),
     },
-    // A worker inherits the times of the one whose place it takes.
     {
       name: 'Crashes and failures',
       kind: 'number',
-      cell: (release) => numberText(sum(running(release).map(({ downsAtMs = [] }) => downsAtMs.length))),
+      cell: (release) => numberText(countCrashes(all(release))),
     },
     { name: 'Failed requests', kind: 'number', cell: (release) => failedText(running(release)) },
   ];
@@ -64,6 +67,7 @@ export function ReleasesCard({ resource, workers, owned }: Props): JSX.Element |
 
 function stateOf(trouble: string | undefined, workers: readonly BrokerItem[]): JSX.Element {
   if (trouble !== undefined) return <Badge tone="bad">{trouble}</Badge>;
+  if (workers.length === 0) return <Badge tone="plain">gone</Badge>;
   return <Badge tone="plain">{workers.some(({ untried }) => untried) ? 'on trial' : 'running'}</Badge>;
 }
 

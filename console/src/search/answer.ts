@@ -2,10 +2,11 @@ import { BROKERS } from '../brokers/reads.ts';
 import { lastAnswer, read } from '../data/last-answers.ts';
 import { href } from '../data/route.ts';
 import { asCallError } from '../data/rpc.ts';
+import { CLUSTER_STATUS } from '../pages/nodes.tsx';
 import { RESOURCES } from '../resources/reads.ts';
 import { keyOf } from '../resources/state.ts';
 import { splitResource } from '../ui/text.ts';
-import { find } from './find.ts';
+import { find, findsNodes } from './find.ts';
 
 /** Returns the address of the best answer to a search, or `null` if there is none. A whole name beats a part of one. */
 export async function bestAnswer(text: string): Promise<string | null> {
@@ -19,7 +20,8 @@ export async function bestAnswer(text: string): Promise<string | null> {
   if (shard !== undefined) return href(`shard/${shard}`);
   if (broker !== undefined && (resource === undefined || broker.id === text.trim()))
     return href(`broker/${broker.id}`);
-  return resource === undefined ? null : href(`resource/${keyOf(resource)}`);
+  if (resource !== undefined) return href(`resource/${keyOf(resource)}`);
+  return findsNodes(text, lastAnswer(...CLUSTER_STATUS)?.data.members) ? href('nodes') : null;
 }
 
 /** The error of a shard that nobody serves names that shard. */

@@ -15,6 +15,15 @@ export interface Found {
   readonly keys: readonly { readonly resource: string; readonly key: string }[];
 }
 
+/** Whether a text asks for the nodes: by that word, or by the id of one. */
+export function findsNodes(typed: string, members: readonly { readonly id: string }[] = []): boolean {
+  const text = typed.trim().toLowerCase();
+  return (
+    members.length > 0 &&
+    ['node', 'nodes', 'quorum', ...members.map(({ id }) => id.toLowerCase())].includes(text)
+  );
+}
+
 /**
  * Finds `b1` or `ord` by a part of a name, the shard `orders/3`, and the key in `orders user-42` or `orders/user-42`.
  * Every text has an owner in every resource, so a text counts as a key only after the name of one.

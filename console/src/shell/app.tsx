@@ -75,7 +75,8 @@ function Navigation({
   readonly checks: readonly Check[] | undefined;
 }): JSX.Element {
   const { many } = useStore(fleetNouns);
-  const isStale = useStore(session).staleSinceMs !== null;
+  const { staleSinceMs, identity } = useStore(session);
+  const isStale = staleSinceMs !== null;
   const level = checks && verdictOf(checks).level;
   const look = level && LOOKS[isStale && level !== 'outage' ? 'unknown' : level];
   const current = views().get(at.page)?.under ?? at.page;
@@ -83,7 +84,8 @@ function Navigation({
     <nav aria-label="Views">
       {[...views()].map(
         ([page, { entry }]) =>
-          entry && (
+          entry &&
+          (page !== 'nodes' || identity?.file === null) && (
             <a key={page} href={href(page)} aria-current={page === current ? 'page' : undefined}>
               {page === 'brokers' ? capitalized(many) : entry}{' '}
               {page === '' && look && <Badge tone={look.tone}>{look.short}</Badge>}

@@ -13,17 +13,24 @@ export const IS_DEMO = document.querySelector('meta[name="evenkeel-demo"]') !== 
 
 /** Buttons that ask `evenkeel dev` to cause some trouble. */
 export function DemoBar(): JSX.Element {
-  const brokers = useBrokers().data?.items ?? [];
+  const all = useBrokers().data?.items ?? [];
+  // Other brokers and workers may join the demo, which can neither kill nor start those.
+  const [own, setOwn] = useState<readonly string[]>([]);
+  const brokers = all.filter(({ id }) => own.includes(id));
   const [isBusy, setBusy] = useState(false);
   const [scene, setScene] = useState('This is a demo.');
   const { link } = useStore(session);
   useEffect(() => {
-    if (link === 'live')
-      post<{ text: string }>('demo', { action: 'describe' }).then(
-        ({ text }) => setScene(text),
-        () => {},
-      );
-  }, [link]);
+    if (link !== 'live') return;
+    const read = async (action: string): Promise<string> =>
+      (await post<{ text: string }>('demo', { action })).text;
+    read('describe').then(setScene, () => {});
+    read('brokers').then(
+      (ids) => setOwn(ids.split(' ')),
+      () => {},
+    );
+    // A demo that is still starting does not answer, so it is asked again when brokers register.
+  }, [link, all.length]);
   const ask = (request: object): void => {
     setBusy(true);
     post<{ text: string }>('demo', request)

@@ -36,10 +36,10 @@ export const VIEWS: ReadonlyMap<string, View> = new Map<string, View>([
   ['plan', { show: Plan, entry: 'Plan', reads: PLAN_READS }],
   ['what-if', { show: WhatIf, entry: 'What if', reads: WHAT_IF_READS }],
   ['history', { show: History, entry: 'History', reads: HISTORY_READS }],
+  ['nodes', { show: Nodes, entry: 'Nodes' }],
   ['resource', { show: Resource, under: 'resources' }],
   ['broker', { show: Broker, under: 'brokers' }],
   ['shard', { show: Shard, under: 'shards' }],
-  ['nodes', { show: Nodes, under: '' }],
   ['search', { show: SearchResults }],
   ['guide', { show: Guide }],
 ]);

@@ -74,10 +74,10 @@ export function Empty({ title, children }: Omit<Titled, 'aside'>): JSX.Element {
   );
 }
 
-export function Loading({ text = 'Loading…' }: { readonly text?: string }): JSX.Element {
+export function Loading(): JSX.Element {
   return (
     <p class="empty loading" role="status">
-      {text}
+      Loading…
     </p>
   );
 }

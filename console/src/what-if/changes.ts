@@ -138,7 +138,9 @@ export interface Change {
   /** As it stands in the address. */
   readonly source: string;
   readonly text: string;
-  /** None if the change is not valid or is already true, or if it names a zone without serving brokers or a service without workers. */
+  /** Present if the change is not valid. `text` then says why. */
+  readonly isFaulty?: true;
+  /** None if the change is not valid, or is true already. */
   readonly events: readonly object[];
 }
 
@@ -152,12 +154,16 @@ export function readChanges(sources: readonly string[], brokers: readonly Broker
   let added = 0;
   const newId = (): string => (ids.has(`new${++added}`) ? newId() : `new${added}`);
   const serving = new Map(brokers.filter((broker) => !isGone(broker)).map(({ id, zone }) => [id, zone]));
-  return sources.map((source) => {
+  const zones = new Set(brokers.map(({ zone }) => zone));
+  const known = { zone: zones, service: new Set(brokers.flatMap(servicesOf).map(shortName)) };
+  return sources.map((source): Change => {
+    for (const zone of serving.values()) zones.add(zone);
     const [key = '', ...values] = source.split(':').map((part) => part.replaceAll('~', ':'));
     const kind = KINDS.get(key);
-    if (kind === undefined) return { source, text: `${source}: there is no such change`, events: [] };
-    const fault = kind.fields.map((field, i) => faultOf(field, values[i] ?? '')).find(Boolean);
-    if (fault) return { source, text: `${kind.title}: ${fault}`, events: [] };
+    if (kind === undefined)
+      return { source, text: `${source}: there is no such change`, isFaulty: true, events: [] };
+    const fault = kind.fields.map((field, i) => faultOf(field, values[i] ?? '', known)).find(Boolean);
+    if (fault) return { source, text: `${kind.title}: ${fault}`, isFaulty: true, events: [] };
     return {
       source,
       text: kind.text(...values),
@@ -167,7 +173,13 @@ export function readChanges(sources: readonly string[], brokers: readonly Broker
 }
 
 /** An address may have been typed or cut short, so its values have not passed the form's checks. */
-function faultOf(field: Field, value: string): string | null {
+function faultOf(
+  field: Field,
+  value: string,
+  known: Record<'zone' | 'service', ReadonlySet<string | null>>,
+): string | null {
+  if ((field.type === 'zone' || field.type === 'service') && value !== '' && !known[field.type].has(value))
+    return `there is no ${field.type} "${value}"`;
   if (field.type !== 'number')
     return value === '' && field.type !== 'anyZone' ? `"${field.label}" is missing` : null;
   const { label, min, max } = field;

@@ -1,12 +1,12 @@
 import { measureLoadRatios, ShareTable } from '../../../placement/layout/index.ts';
 import { splitShard, type ClusterFile, type Findings } from '../../../placement/model/index.ts';
 import {
-  DEFAULT_MAX_PASSES,
   outageText,
   simulate,
   type Outage,
   type Phase,
   type Simulation,
+  type SimulateOptions,
   type WhatIfStep,
 } from '../../../placement/what-if/index.ts';
 import { parseEvents } from '../../../src/cluster-file/index.ts';
@@ -48,13 +48,18 @@ export interface Preview extends Warnings {
   readonly settled: boolean;
 }
 
-function run(file: ClusterFile, events: readonly object[], maxPasses = DEFAULT_MAX_PASSES): Simulation {
+function run(
+  file: ClusterFile,
+  events: readonly object[],
+  options: Omit<SimulateOptions, 'events'> = {},
+): Simulation {
   const parsed = parseEvents(JSON.stringify(events), 'the changes');
-  return simulate(file, { events: parsed, maxPasses, omitZeros: true });
+  return simulate(file, { events: parsed, omitZeros: true, ...options });
 }
 
-export function preview({ cluster: file, events, streams }: Question): Preview {
-  const simulation = run(file, events);
+/** @param onStep - called for each change that the simulation makes. */
+export function preview({ cluster: file, events, streams }: Question, onStep?: () => void): Preview {
+  const simulation = run(file, events, { observer: onStep });
   const { settled, outages = [] } = simulation;
   // The changes to a file without assignments are compared with its first placement.
   const placed =
@@ -109,7 +114,7 @@ function harmOfChange(
   cluster: ClusterFile,
   outages: readonly Outage[],
 ): Pick<Preview, 'caused' | 'harmedBefore'> {
-  const known = outages.length === 0 ? [] : (run(cluster, [], 0).outages ?? []);
+  const known = outages.length === 0 ? [] : (run(cluster, [], { maxPasses: 0 }).outages ?? []);
   const before = new Map(known.flatMap(({ harm, shards }) => shards.map((shard) => [shard, harm])));
   const endless = new Set(
     (before.size === 0 ? [] : (run(cluster, []).outages ?? [])).flatMap(({ untilMs, shards }) =>
@@ -132,8 +137,9 @@ function harmOfChange(
 /** The step that finishes a move does not say whether the move copied data, so that comes from `moves`. */
 function movesOf({ steps, moves }: Phase): Move[] {
   const finished = moves.values();
-  return steps.flatMap(({ step, pass: _pass, ...move }: WhatIfStep) => {
-    if (step === 'promote' || step === 'drop') return [move];
+  return steps.flatMap(({ step, pass: _pass, ...move }: WhatIfStep): Move[] => {
+    if (step === 'promote') return [{ ...move, isPromotion: true }];
+    if (step === 'drop') return [move];
     if (step !== 'cutOver' && step !== 'seat') return [];
     return [{ ...move, copies: finished.next().value?.copied ?? false }];
   });

@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import { useEffect, useMemo, useState } from 'preact/hooks';
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { durationText } from '../../../src/views/duration.ts';
 import { asCallError } from '../data/rpc.ts';
 import { call, session } from '../data/session.ts';
@@ -7,16 +7,16 @@ import { useStore } from '../data/store.ts';
 import { COMPARED_STREAMS, Comparison } from '../plan/comparison.tsx';
 import { FindingsCard } from '../plan/findings.tsx';
 import { costText, MoveList, MovesByReason } from '../plan/moves.tsx';
-import { Card, Figure, Loading } from '../ui/parts.tsx';
+import { Card, Figure } from '../ui/parts.tsx';
 import { counted, numberText, timeText } from '../ui/text.ts';
 import type { Preview, Question } from './preview.ts';
-import type { Answer } from './worker.ts';
+import type { Answer, Progress } from './worker.ts';
 import { HarmFigure, WorstMoment } from './worst-moment.tsx';
 
 interface Answered {
   readonly question: string;
   readonly askedAtMs: number;
-  readonly answer: Answer;
+  readonly answer: Answer | { readonly isCancelled: true };
 }
 
 /** Simulates events on the cluster as it is now, and shows the plan. It does not follow later changes by itself. */
@@ -24,9 +24,13 @@ export function Simulated({ events }: Pick<Question, 'events'>): JSX.Element {
   const [askedAtMs, setAskedAtMs] = useState(Date.now);
   const [answered, setAnswered] = useState<Answered | null>(null);
   const question = JSON.stringify(events);
+  const [steps, setSteps] = useState(0);
+  const running = useRef<AbortController>(null);
   useEffect(() => {
     const controller = new AbortController();
-    ask(events, controller.signal)
+    running.current = controller;
+    setSteps(0);
+    ask(events, controller.signal, setSteps)
       .catch((error: unknown): Answer => ({ refusal: asCallError(error).message }))
       .then(
         (answer) => controller.signal.aborted || setAnswered({ question, askedAtMs, answer }),
@@ -43,13 +47,31 @@ export function Simulated({ events }: Pick<Question, 'events'>): JSX.Element {
     if (isConnected && answer !== null && 'refusal' in answer) setAskedAtMs(Date.now());
   }, [isConnected]);
 
-  if (answer === null) return <Loading text="Planning…" />;
+  const cancel = (): void => {
+    running.current?.abort();
+    setAnswered({ question, askedAtMs, answer: { isCancelled: true } });
+  };
+  const wait = <Wait key={`${question} ${askedAtMs}`} steps={steps} onCancel={cancel} />;
+  const isPlanning = answered?.askedAtMs !== askedAtMs;
+  if (answer === null || (isPlanning && 'isCancelled' in answer)) return wait;
   const again = (
     <button type="button" onClick={() => setAskedAtMs(Date.now())}>
-      {answered?.askedAtMs === askedAtMs ? 'Plan again' : 'Planning…'}
+      {isPlanning ? 'Planning…' : 'Plan again'}
     </button>
   );
-  if ('preview' in answer) return <Result preview={answer.preview} again={again} />;
+  if ('isCancelled' in answer)
+    return (
+      <p class="notice row apart" role="status">
+        The preview is cancelled. {again}
+      </p>
+    );
+  if ('preview' in answer)
+    return (
+      <>
+        {isPlanning && wait}
+        <Result preview={answer.preview} again={again} />
+      </>
+    );
   return (
     <p class="notice bad row apart" role="alert">
       This cannot be planned: {answer.refusal} {again}
@@ -57,14 +79,44 @@ export function Simulated({ events }: Pick<Question, 'events'>): JSX.Element {
   );
 }
 
-async function ask(events: Question['events'], signal: AbortSignal): Promise<Answer> {
+/** Says how long the planner has been at work, and how far it is. Nobody knows beforehand how many steps it will take. */
+function Wait({ steps, onCancel }: Progress & { readonly onCancel: () => void }): JSX.Element {
+  const [seconds, setSeconds] = useState(0);
+  useEffect(() => {
+    const timer = setInterval(() => setSeconds((last) => last + 1), 1_000);
+    return () => clearInterval(timer);
+  }, []);
+  return (
+    <p class="notice row apart">
+      <span class="row">
+        <span role="status">Planning…</span>
+        {seconds > 0 && (
+          <span class="muted">
+            {durationText(1_000 * seconds)} so far{steps > 0 && `, ${counted(steps, 'step')} simulated`}
+          </span>
+        )}
+      </span>
+      <button type="button" onClick={onCancel}>
+        Stop planning
+      </button>
+    </p>
+  );
+}
+
+async function ask(
+  events: Question['events'],
+  signal: AbortSignal,
+  onSteps: (steps: number) => void,
+): Promise<Answer> {
   const { cluster } = await call('export', { consistency: 'local', version: 2 });
   signal.throwIfAborted();
   const worker = new Worker(new URL('./worker.ts', import.meta.url), { type: 'module' });
   signal.addEventListener('abort', () => worker.terminate());
   worker.postMessage({ cluster, events, streams: COMPARED_STREAMS } satisfies Question, {});
   return new Promise<Answer>((resolve, reject) => {
-    worker.addEventListener('message', ({ data }: MessageEvent<Answer>) => resolve(data));
+    worker.addEventListener('message', ({ data }: MessageEvent<Answer | Progress>) =>
+      'steps' in data ? onSteps(data.steps) : resolve(data),
+    );
     worker.addEventListener('error', () => reject(new Error('the planner did not start; reload the page')));
   }).finally(() => worker.terminate());
 }

@@ -29,6 +29,7 @@ export function createDemo(dev: Dev, scene: keyof typeof SCENE_TEXTS, hasStarted
   let isUnbalancing = false;
   return async (request) => {
     if (request.action === 'describe') return SCENE_TEXTS[scene];
+    if (request.action === 'brokers') return dev.topology.brokers.map(({ id }) => id).join(' ');
     if (!hasStarted()) throw new EvenkeelError('unavailable', 'the cluster is still starting');
     if ('broker' in request) return (request.action === 'kill' ? kill : start)(dev, request.broker);
     if (isUnbalancing) throw new EvenkeelError('refused', 'the cluster is being made lopsided already');

@@ -76,13 +76,13 @@ export class CatchUps {
 
   /**
    * Returns the progress of the copies that are catching up, by shard. Shards without such a copy are left
-   * out.
+   * out. A leader goes on reporting the last offset of a follower that is down, although that copies nothing.
    */
-  of(shards: Iterable<string>, nowMs: number): Record<string, CatchUp[]> {
+  of(shards: Iterable<string>, nowMs: number, runs: (broker: string) => boolean): Record<string, CatchUp[]> {
     const found: Record<string, CatchUp[]> = {};
     for (const shard of shards) {
       for (const [broker, { pace }] of this.#current(shard, nowMs))
-        (found[shard] ??= []).push({ broker, ...pace.figures() });
+        if (runs(broker)) (found[shard] ??= []).push({ broker, ...pace.figures() });
     }
     return found;
   }

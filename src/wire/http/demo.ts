@@ -8,14 +8,15 @@ import { idSchema } from '../rpc/schemas/common.ts';
 export const DEMO_PATH = '/demo';
 
 const requestSchema = z.union([
-  z.strictObject({ action: z.enum(['describe', 'unbalance']) }),
+  z.strictObject({ action: z.enum(['describe', 'brokers', 'unbalance']) }),
   z.strictObject({ action: z.enum(['kill', 'start']), broker: idSchema }),
 ]);
 
 /** What a button asks of `dev`. */
 export type DemoRequest = z.output<typeof requestSchema>;
 
-/** Carries out a request, and resolves with a sentence on what happens next. Rejects with an `EvenkeelError`. */
+/** Carries out a request, and resolves with a sentence on what happens next, or for `brokers` with the ids of the
+ * demo's own brokers, separated by spaces. Rejects with an `EvenkeelError`. */
 export type Demo = (request: DemoRequest) => Promise<string>;
 
 /** @throws EvenkeelError `invalid_argument` */
@@ -24,6 +25,6 @@ export function parseDemoRequest(body: string): DemoRequest {
   if (parsed.success) return parsed.data;
   throw new EvenkeelError(
     'invalid_argument',
-    'give the action describe or unbalance, or kill or start with a broker',
+    'give the action describe, brokers or unbalance, or kill or start with a broker',
   );
 }

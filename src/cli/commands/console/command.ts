@@ -27,10 +27,14 @@ export function defineConsole(command: CliCommand, environment: CliEnvironment):
       const server = await serveFile(environment, { cluster, source, port: options.port ?? 0 });
       const interrupted = new Promise((resolve) => environment.onInterrupt(resolve));
       environment.out(`http://${server.address}/\n`);
+      const unplaced = cluster.resources.reduce(
+        (sum, { shards }) => sum + shards,
+        -cluster.assignments.length,
+      );
+      const shown = 'shown where the planner would place them';
       if (cluster.assignments.length === 0)
-        environment.note(
-          `${source} has no assignments, so its shards are shown where the planner would place them\n`,
-        );
+        environment.note(`${source} has no assignments, so its shards are ${shown}\n`);
+      else if (unplaced > 0) environment.note(`shards without an assignment (${unplaced}) are ${shown}\n`);
       environment.note(`open this address in a browser to see ${source}; Ctrl-C stops the console\n`);
       await interrupted;
       await server.stop();

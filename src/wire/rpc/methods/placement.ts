@@ -288,6 +288,16 @@ const plan = defineRead({
         bytesAfterMoves: bytes
           .exactOptional()
           .describe('`bytesTotal` once the moves have finished, if there are any'),
+        afterMoves: z
+          .object({
+            leaders: z
+              .record(z.string(), counts)
+              .describe('leaderships by resource that moves, then by broker that has any'),
+            leadersTotal: levelsAnswer.leadersTotal,
+            copiesTotal: levelsAnswer.copiesTotal,
+          })
+          .exactOptional()
+          .describe('the counts once the moves have finished, if there are any'),
       })
       .describe('leaderships, copies and bytes by broker'),
     paused: z.boolean().describe('whether placement is paused'),

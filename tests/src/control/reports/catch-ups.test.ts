@@ -18,7 +18,7 @@ function after(seconds: number, offsets: Offsets) {
   }
   return {
     all,
-    figures: all.of([SHARD], seconds * 1_000)[SHARD]?.[0],
+    figures: all.of([SHARD], seconds * 1_000, () => true)[SHARD]?.[0],
     gainedAtMs: all.gainOf(SHARD, 'b2')?.atMs,
   };
 }
@@ -81,6 +81,10 @@ it.each([{ inSync: ['b1', 'b2'] }, { replicas: ['b1'] }, { leader: 'b3' }])(
 it('figures follow a rename, and end with the reports', () => {
   const { all, figures } = after(5, steady);
   all.forget(SHARD, 'stream:t/0');
-  expect(all.of([SHARD, 'stream:t/0'], 5_000)).toEqual({ 'stream:t/0': [figures] });
-  expect(all.of(['stream:t/0'], 60_000)).toEqual({});
+  expect(all.of([SHARD, 'stream:t/0'], 5_000, () => true)).toEqual({ 'stream:t/0': [figures] });
+  expect(all.of(['stream:t/0'], 60_000, () => true)).toEqual({});
+  expect(
+    all.of(['stream:t/0'], 5_000, () => false),
+    'a broker that is down',
+  ).toEqual({});
 });
