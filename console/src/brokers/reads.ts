@@ -16,13 +16,18 @@ export type Loads = NonNullable<AdminResult<'placement.levels'>['load']>;
 /** What the cluster's brokers are called, as of the last list that a view has read. */
 export const fleetNouns = new Store(nounsOf([]));
 
+/** Chooses the words for brokers, or those for a cluster that has only workers. The shell draws again when that changes. */
+export function byFleet<T>(ofBrokers: T, ofWorkers: T): T {
+  return fleetNouns.value.one === 'worker' ? ofWorkers : ofBrokers;
+}
+
 /** Returns load and size by broker. They change slowly and the answer is long, so it is read less often than the state. */
 export function useLoads(): Loads | undefined {
   return useQuery(...LOADS, LOADS_REST_MS).data?.load;
 }
 
-export function useBrokers(): Query<AdminResult<'broker.list'>> {
-  const query = useQuery(...BROKERS);
+export function useBrokers(minRestMs?: number): Query<AdminResult<'broker.list'>> {
+  const query = useQuery(...BROKERS, minRestMs);
   useEffect(() => {
     const nouns = query.data && nounsOf(query.data.items);
     if (nouns && nouns.one !== fleetNouns.value.one) fleetNouns.set(nouns);

@@ -55,10 +55,10 @@ function FindingLine({ finding }: { readonly finding: Finding }): JSX.Element {
         <p class="muted">
           <Sentence text={summary ?? detail} />
         </p>
+        {!isFile && remedy !== undefined && <Command line={remedy} />}
       </div>
       <div class="row">
         {!isFile && <Command line={command} />}
-        {!isFile && remedy !== undefined && <Command line={remedy} />}
         {link && (
           <a class="strong" href={link.href}>
             {link.text}

@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 import type { AdminResult } from '../../../src/client/index.ts';
 import { isGone, isMissed, isSilent, nounsOf, type BrokerItem } from '../brokers/state.ts';
+import { byFleet } from '../brokers/reads.ts';
 import { href } from '../data/route.ts';
 import { lostText } from '../heat/cells.ts';
 import { Figure } from '../ui/parts.tsx';
@@ -83,14 +84,16 @@ function ShardFigures({ checks, placed }: Pick<Props, 'checks'> & { readonly pla
         </Figure>
       )}
       {refusals}
-      <Figure
-        label="Shards that lack a copy"
-        value={numberText(short)}
-        tone={short > 0 && 'warn'}
-        href={unhealthy}
-      >
-        {short === 0 ? 'every copy is in sync' : 'a copy is down or behind'}
-      </Figure>
+      {byFleet(true, short > 0) && (
+        <Figure
+          label="Shards that lack a copy"
+          value={numberText(short)}
+          tone={short > 0 && 'warn'}
+          href={unhealthy}
+        >
+          {short === 0 ? 'every copy is in sync' : 'a copy is down or behind'}
+        </Figure>
+      )}
     </>
   );
 }

@@ -1,6 +1,7 @@
 import type { ShareRole, ShareRow } from '../../../placement/layout/index.ts';
 import { hasDeparted, type Broker } from '../../../placement/model/index.ts';
 import { isGone, isWorker, modesOf } from '../brokers/state.ts';
+import { byFleet } from '../brokers/reads.ts';
 import { href } from '../data/route.ts';
 import { compareNames, counted, numberText, shortName, sum } from '../ui/text.ts';
 
@@ -60,8 +61,9 @@ export function lostText(
     columnsOf(ids, brokers).map(({ index, isLost }) => (isLost ? (total.counts[index] ?? 0) : 0)),
   );
   if (lost === 0) return undefined;
+  const leader = byFleet('leader', 'owner');
   return role === 'leaders'
-    ? counted(lost, 'shard has lost its leader', 'shards have lost their leaders')
+    ? counted(lost, `shard has lost its ${leader}`, `shards have lost their ${leader}s`)
     : `${counted(lost, 'copy is', 'copies are')} on brokers that are gone`;
 }
 
@@ -89,7 +91,7 @@ function countCell(row: ShareRow, role: ShareRole, column: Column): Cell {
   const { id, index } = column;
   const count = row.counts[index] ?? 0;
   const text = numberText(count);
-  const has = `${id} ${role === 'leaders' ? 'leads' : 'has'} ${text}`;
+  const has = `${id} ${role === 'leaders' ? byFleet('leads', 'owns') : 'has'} ${text}`;
   if (column.isGone)
     return {
       text,
@@ -117,7 +119,8 @@ interface RowOptions {
 export function countRow(row: ShareRow, { role, resource, isLinked }: RowOptions): HeatRow {
   const filter = role === 'leaders' ? 'leader' : 'broker';
   return {
-    name: resource === null ? `All ${role}` : shortName(resource),
+    name:
+      resource === null ? `All ${role === 'leaders' ? byFleet(role, 'shards') : role}` : shortName(resource),
     href: isLinked ? href(resource === null ? 'shards' : `resource/${resource}`) : undefined,
     summary: row.distance === 0 ? '–' : numberText(row.distance),
     cell: (column) => ({

@@ -8,7 +8,7 @@ import { Loaded } from '../ui/loaded.tsx';
 import { Card } from '../ui/parts.tsx';
 import { counted, numberText } from '../ui/text.ts';
 import { columnsOf, countRow, lostText } from './cells.ts';
-import { COUNT_LEGEND, HeatTable, Legend } from './heat-table.tsx';
+import { countLegend, HeatTable, Legend } from './heat-table.tsx';
 import { NoResources } from './no-resources.tsx';
 import { useRowWindow } from './window.ts';
 
@@ -47,7 +47,7 @@ export function CountMap({ role, search }: Props): JSX.Element {
   return (
     <Card
       title={data ? summaryOf(data, lostText(data, brokers.data?.items ?? [], role)) : 'Resources'}
-      aside={<Legend texts={COUNT_LEGEND} />}
+      aside={<Legend texts={countLegend()} />}
     >
       <Loaded query={both(shares, brokers)}>
         {([{ matches }]) =>

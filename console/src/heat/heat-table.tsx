@@ -1,5 +1,6 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
+import { byFleet } from '../brokers/reads.ts';
 import { href as hrefOf } from '../data/route.ts';
 import type { Cell, Column, HeatRow } from './cells.ts';
 import { abbreviate, labelsOf } from './labels.ts';
@@ -267,9 +268,9 @@ export function Legend({ texts }: { readonly texts: Readonly<Record<string, stri
   );
 }
 
-export const COUNT_LEGEND = {
+export const countLegend = (): Record<string, string> => ({
   under: 'below its floor',
   level: 'at its share',
   over: 'above its ceiling',
-  lost: 'its leader is gone',
-};
+  lost: byFleet('its leader is gone', 'its owner is gone'),
+});

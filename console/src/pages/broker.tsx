@@ -207,7 +207,10 @@ function Settings({
           isWorker(broker) && ['Release', listed([releaseOf(broker)])],
           ['Zone', zone ?? 'none'],
           ['Weight', numberText(weight)],
-          ['Most copies', maxShards === null ? 'no limit' : numberText(maxShards)],
+          [
+            isWorker(broker) ? 'Most shards' : 'Most copies',
+            maxShards === null ? 'no limit' : numberText(maxShards),
+          ],
           ['Labels', listed(labelTexts(labels))],
           ['Overridden', listed(Object.keys(registered))],
           !isFile && [

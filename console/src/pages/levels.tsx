@@ -1,7 +1,6 @@
 import type { JSX } from 'preact';
-import { fleetNouns } from '../brokers/reads.ts';
+import { byFleet } from '../brokers/reads.ts';
 import { hrefWith, replaceSettings, type Route } from '../data/route.ts';
-import { useStore } from '../data/store.ts';
 import { CountMap, countsRead } from '../heat/count-map.tsx';
 import { LoadMap } from '../heat/load-map.tsx';
 import { ZonesCard } from '../heat/zones.tsx';
@@ -11,17 +10,19 @@ const MODES = [
   {
     by: 'leaders',
     text: 'Leaders',
-    lead: (one: string) => `The shards that each ${one} leads, the least balanced resource first.`,
+    lead: () =>
+      `The shards that each ${byFleet('broker leads', 'worker owns')}, the least balanced resource first.`,
   },
   {
     by: 'copies',
     text: 'Copies',
-    lead: (one: string) => `The copies that each ${one} has, the least balanced resource first.`,
+    lead: () => `The copies that each ${byFleet('broker', 'worker')} has, the least balanced resource first.`,
   },
   {
     by: 'load',
     text: 'Load',
-    lead: (one: string) => `The load of the shards that each ${one} leads, the busiest resource first.`,
+    lead: () =>
+      `The load of the shards that each ${byFleet('broker leads', 'worker owns')}, the busiest resource first.`,
   },
 ] as const;
 
@@ -30,11 +31,15 @@ export const LEVELS_READS = [countsRead('leaders'), countsRead('copies')];
 export function Levels({ query }: Route): JSX.Element {
   const mode = MODES.find(({ by }) => by === query.get('by')) ?? MODES[0];
   const search = query.get('q') ?? '';
-  const options = MODES.map(({ by, text }) => ({ text, href: hrefWith({ by }), isChosen: by === mode.by }));
+  const options = MODES.filter(({ by }) => byFleet(true, by !== 'copies')).map(({ by, text }) => ({
+    text: by === 'leaders' ? byFleet<string>(text, 'Shards') : text,
+    href: hrefWith({ by }),
+    isChosen: by === mode.by,
+  }));
   return (
     <Page
       title="Balance"
-      lead={`${mode.lead(useStore(fleetNouns).one)} A cell leads to its shards.`}
+      lead={`${mode.lead()} A cell leads to its shards.`}
       aside={
         <>
           <Search label="Filter resources" value={search} onSearch={(q) => replaceSettings({ q })} />

@@ -1,8 +1,8 @@
 import type { JSX } from 'preact';
 import { useContext } from 'preact/hooks';
 import type { AdminResult } from '../../../src/client/index.ts';
-import { BROKERS, useBrokers } from '../brokers/reads.ts';
-import { nounsOf, type BrokerItem } from '../brokers/state.ts';
+import { BROKERS, useBrokers, byFleet } from '../brokers/reads.ts';
+import type { BrokerItem } from '../brokers/state.ts';
 import { both, readOf, useQuery } from '../data/query.ts';
 import { href } from '../data/route.ts';
 import { session } from '../data/session.ts';
@@ -11,7 +11,7 @@ import { Attention } from '../health/attention.tsx';
 import { Figures } from '../health/figures.tsx';
 import { Health } from '../health/health.ts';
 import { columnsOf, countRow } from '../heat/cells.ts';
-import { COUNT_LEGEND, HeatTable, Legend } from '../heat/heat-table.tsx';
+import { countLegend, HeatTable, Legend } from '../heat/heat-table.tsx';
 import { NoResources } from '../heat/no-resources.tsx';
 import { PLACEMENT_STATUS, Progress } from '../plan/progress.tsx';
 import { Loaded } from '../ui/loaded.tsx';
@@ -75,7 +75,7 @@ function Worst(props: {
   const { shares, brokers } = props;
   if (shares.matches === 0) return <NoResources />;
   const how = { role: 'leaders', isLinked: true } as const;
-  const { one } = nounsOf(brokers);
+  const one = byFleet('broker leads', 'worker owns');
   return (
     <>
       <HeatTable
@@ -86,10 +86,9 @@ function Worst(props: {
         rows={shares.items.map((row) => countRow(row, { ...how, resource: row.resource }))}
       />
       <footer class="row apart">
-        <Legend texts={COUNT_LEGEND} />
+        <Legend texts={countLegend()} />
         <span class="muted">
-          Each cell counts the shards that a {one} leads. A resource is balanced when every {one} leads its
-          share.
+          Each cell counts the shards that a {one}. A resource is balanced when every {one} its share.
         </span>
       </footer>
     </>

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 import type { Resource } from '../../../placement/model/index.ts';
-import { BROKERS } from '../brokers/reads.ts';
+import { BROKERS, byFleet } from '../brokers/reads.ts';
 import { labelTexts } from '../brokers/state.ts';
 import { both, readOf, useQuery } from '../data/query.ts';
 import { replaceSettings, type Route } from '../data/route.ts';
@@ -76,7 +76,13 @@ export function Resources({ query }: Route): JSX.Element {
               {rows.length === 0 ? (
                 <NoResources search={search.trim()} />
               ) : (
-                <Table label="List of resources" rows={rows} columns={COLUMNS} keyOf={keyOf} pageRows={100} />
+                <Table
+                  label="List of resources"
+                  rows={rows}
+                  columns={byFleet(COLUMNS, COLUMNS.slice(0, -1))}
+                  keyOf={keyOf}
+                  pageRows={100}
+                />
               )}
             </Card>
           );

@@ -2,7 +2,7 @@ import type { JSX } from 'preact';
 import type { AdminResult } from '../../../src/client/index.ts';
 import { bytesText } from '../../../src/platform/text/byte-sizes.ts';
 import { durationText } from '../../../src/views/duration.ts';
-import { useBrokers } from '../brokers/reads.ts';
+import { byFleet, useBrokers } from '../brokers/reads.ts';
 import { isGone, isWorker } from '../brokers/state.ts';
 import { useQuery } from '../data/query.ts';
 import { href, type Route } from '../data/route.ts';
@@ -66,7 +66,8 @@ export function Shard({ subject: shard }: Route): JSX.Element {
                 ))}
                 {found.decision && !found.place.join().includes(found.decision.detail) && (
                   <li>
-                    The last change, of its leader or of a copy: <Sentence text={found.decision.detail} />
+                    {byFleet('The last change, of its leader or of a copy:', 'The last change of its owner:')}{' '}
+                    <Sentence text={found.decision.detail} />
                   </li>
                 )}
               </ul>
@@ -106,11 +107,7 @@ function Place({ row, found }: { readonly row: Assignment; readonly found: Expla
         <Figure label="State" value={seen.text} tone={seen.tone}>
           <Sentence text={seen.why} />
         </Figure>
-        <Figure
-          label={hasWorker ? 'Worker' : 'Leader'}
-          value={row.leader}
-          href={href(`broker/${row.leader}`)}
-        >
+        <Figure label={hasWorker ? 'Owner' : 'Leader'} value={row.leader} href={href(`broker/${row.leader}`)}>
           at epoch {row.epoch}
         </Figure>
         {!hasWorker && (

@@ -1,4 +1,5 @@
 import type { JSX } from 'preact';
+import { byFleet } from '../brokers/reads.ts';
 import { useQuery } from '../data/query.ts';
 import { href, hrefWith, replaceSettings, type Route } from '../data/route.ts';
 import { session } from '../data/session.ts';
@@ -33,7 +34,7 @@ export function Shards({ query }: Route): JSX.Element {
   const isStale = useStore(session).staleSinceMs !== null;
   const which = [
     resource && `of ${shortName(resource)}`,
-    leader && `that ${leader} leads`,
+    leader && `that ${leader} ${byFleet('leads', 'owns')}`,
     broker && `with a copy on ${broker}`,
   ]
     .filter(Boolean)
@@ -49,7 +50,11 @@ export function Shards({ query }: Route): JSX.Element {
   return (
     <Page
       title="Shards"
-      lead={which === '' ? 'Who leads each shard, and who has its copies.' : `The shards ${which}.`}
+      lead={
+        which === ''
+          ? byFleet('Who leads each shard, and who has its copies.', 'Which worker owns each shard.')
+          : `The shards ${which}.`
+      }
       aside={
         <>
           <Search

@@ -1,10 +1,10 @@
 import type { JSX } from 'preact';
-import type { ShareRow } from '../../../placement/layout/index.ts';
+import type { ShareRole, ShareRow } from '../../../placement/layout/index.ts';
 import type { Broker } from '../../../placement/model/index.ts';
 import { bytesText } from '../../../src/platform/text/byte-sizes.ts';
-import { nounsOf } from '../brokers/state.ts';
+import { byFleet } from '../brokers/reads.ts';
 import { columnsOf, countRow, lookOf, type HeatRow } from '../heat/cells.ts';
-import { COUNT_LEGEND, HeatTable, Legend } from '../heat/heat-table.tsx';
+import { countLegend, HeatTable, Legend } from '../heat/heat-table.tsx';
 import { compactText, counted } from '../ui/text.ts';
 import type { Measure } from './measures.ts';
 
@@ -42,9 +42,9 @@ export function Comparison({ before, after, more }: Sides): JSX.Element {
         <Half title="After" side={after} isLinked={false} />
       </div>
       <footer class="row apart">
-        <Legend texts={COUNT_LEGEND} />
+        <Legend texts={countLegend()} />
         <span class="muted">
-          Resources show the shards that each {nounsOf(after.brokers).one} leads.
+          Resources show the shards that each {byFleet('broker leads', 'worker owns')}.
           {more > 0 && ` Not shown: ${counted(more, 'more resource')} with moves.`}
         </span>
       </footer>
@@ -71,7 +71,7 @@ function Half(props: {
         )}
         summaryName="To move"
         totals={[
-          ...(['leaders', 'copies'] as const).map((role) =>
+          ...byFleet<ShareRole[]>(['leaders', 'copies'], ['leaders']).map((role) =>
             countRow(side[role], { role, resource: null, isLinked }),
           ),
           ...(side.load ? [measureRow('Load', side.load, compactText)] : []),

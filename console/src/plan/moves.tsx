@@ -2,6 +2,7 @@ import type { JSX } from 'preact';
 import type { PlannedMove } from '../../../placement/model/index.ts';
 import { WAITS } from '../../../placement/model/layout/plan.ts';
 import { bytesText } from '../../../src/platform/text/byte-sizes.ts';
+import { byFleet } from '../brokers/reads.ts';
 import { Badge, Sentence, ShardLink } from '../ui/parts.tsx';
 import { Table, type Column } from '../ui/table.tsx';
 import { counted, numberText, words } from '../ui/text.ts';
@@ -23,6 +24,15 @@ const REASONS: Readonly<Record<string, string>> = {
   operator: 'an operator asked for it',
   constraint: 'a broker does not meet the constraints',
   shutdown: 'a broker is stopping',
+};
+
+const OF_WORKERS: Readonly<Partial<Record<string, string>>> = {
+  failover: 'the owner is gone',
+  drain: 'a worker is drained, or hands over for maintenance',
+  balance: 'a worker owns more than its share',
+  load: 'a worker has more load than its share',
+  constraint: 'a worker does not meet the constraints',
+  shutdown: 'a worker is stopping',
 };
 
 /** In the manual, "restore" means loading a backup. */
@@ -64,13 +74,24 @@ export function MovesByReason({ moves }: { readonly moves: readonly Move[] }): J
       rows={reasons}
       columns={[
         { name: 'Reason', cell: (reason) => <strong>{reasonText(reason)}</strong> },
-        { name: 'Meaning', kind: 'text', cell: (reason) => <span class="muted">{REASONS[reason]}</span> },
+        {
+          name: 'Meaning',
+          kind: 'text',
+          cell: (reason) => (
+            <span class="muted">{byFleet(undefined, OF_WORKERS[reason]) ?? REASONS[reason]}</span>
+          ),
+        },
         ...(moves.some(({ isPromotion }) => isPromotion)
-          ? [column('Promotions', ({ isPromotion }) => isPromotion === true)]
+          ? [column(byFleet('Promotions', 'Failovers'), ({ isPromotion }) => isPromotion === true)]
           : []),
-        column('Leader moves', ({ role, isPromotion }) => role === 'leader' && !isPromotion),
-        column('New copies', ({ copies }) => copies),
-        column('Drops', ({ drops }) => drops !== null),
+        column(
+          byFleet('Leader moves', 'Moves'),
+          ({ role, isPromotion }) => role === 'leader' && !isPromotion,
+        ),
+        ...byFleet(
+          [column('New copies', ({ copies }) => copies), column('Drops', ({ drops }) => drops !== null)],
+          [],
+        ),
       ]}
     />
   );
@@ -86,7 +107,7 @@ const COLUMNS: readonly Column<Move>[] = [
   {
     name: 'Moves',
     sortBy: ({ role }) => role,
-    cell: ({ role }) => (role === 'leader' ? 'leadership' : 'copy'),
+    cell: ({ role }) => (role === 'leader' ? byFleet('leadership', 'ownership') : 'copy'),
   },
   {
     name: 'From',

@@ -8,6 +8,7 @@ import { causesText } from '../../../src/views/causes.ts';
 import { deployText } from '../../../src/views/deploys.ts';
 import { postponementText } from '../../../src/views/postponement.ts';
 import { durationText } from '../../../src/views/duration.ts';
+import { byFleet } from '../brokers/reads.ts';
 import { readOf } from '../data/query.ts';
 import { Badge, Empty, Prose, Sentence } from '../ui/parts.tsx';
 import { counted, numberText } from '../ui/text.ts';
@@ -33,7 +34,7 @@ export function Progress({ status }: { readonly status: Status }): JSX.Element {
           {layout.because.length > 0 && <span class="muted"> · cause: {causesText(layout.because)}</span>}
         </span>
       </p>
-      {leaderMoves.total > 0 && <Bar label="Leader moves" {...leaderMoves} />}
+      {leaderMoves.total > 0 && <Bar label={byFleet('Leader moves', 'Moves')} {...leaderMoves} />}
       {copies.total > 0 && <Bar label="Copies" {...copies} />}
       {status.bytes && (
         <>

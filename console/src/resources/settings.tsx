@@ -27,7 +27,10 @@ export function Settings({ resource }: { readonly resource: Resource }): JSX.Ele
               : 'yes: a shard never has two owners',
           ],
           hasCopies && ['Zone policy', zonePolicy ?? "as the cluster's"],
-          ['Leader zones', listed(leaderZones ?? [], leaderZones ? 'any' : "as the cluster's")],
+          [
+            hasCopies ? 'Leader zones' : 'Owner zones',
+            listed(leaderZones ?? [], leaderZones ? 'any' : "as the cluster's"),
+          ],
           ['Runs on', listed(constraintTexts(resource), 'any broker')],
           ['Labels', listed(labelTexts(labels), 'none')],
           resource.protected === true && ['Protected', `it refuses to ${guardedActs().join(', or ')}`],

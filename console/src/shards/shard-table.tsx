@@ -2,6 +2,9 @@ import type { JSX } from 'preact';
 import type { Assignment } from '../../../placement/model/index.ts';
 import type { AdminParams, AdminResult } from '../../../src/client/index.ts';
 import { bytesText } from '../../../src/platform/text/byte-sizes.ts';
+import { BROKERS } from '../brokers/reads.ts';
+import { isWorker } from '../brokers/state.ts';
+import { lastAnswer } from '../data/last-answers.ts';
 import { readOf, type Read } from '../data/query.ts';
 import { session } from '../data/session.ts';
 import { useStore } from '../data/store.ts';
@@ -65,12 +68,12 @@ const LEADER: Column<Row> = {
   cell: ({ leader }) => <BrokerLink id={leader} />,
 };
 const FOLLOWERS: Column<Row> = { name: 'Followers', cell: (row) => <Followers row={row} /> };
-const MOVE: Column<Row> = {
+const moveColumn = (role: string): Column<Row> => ({
   name: 'Move',
   kind: 'text',
-  sortBy: moveText,
-  cell: (row) => moveText(row) ?? '–',
-};
+  sortBy: (row) => moveText(row, role),
+  cell: (row) => moveText(row, role) ?? '–',
+});
 const EPOCH: Column<Row> = {
   name: 'Epoch',
   kind: 'number',
@@ -110,6 +113,12 @@ export function ShardTable(props: {
       isStale,
     }),
   }));
+  const workers = new Set(
+    lastAnswer(...BROKERS)
+      ?.data.items.filter(isWorker)
+      .map(({ id }) => id),
+  );
+  const ofService = items.every(({ leader }) => workers.has(leader));
   // A hand-over does not count, or rows would jump while shards move.
   const harm = ({ seen }: Row): number => Math.max(HARM.info, HARM[seen.tone]);
   return (
@@ -119,9 +128,9 @@ export function ShardTable(props: {
       columns={[
         SHARD,
         STATE,
-        LEADER,
-        ...(rows.some(({ replicas }) => replicas.length > 1) ? [FOLLOWERS] : []),
-        MOVE,
+        ofService ? { ...LEADER, name: 'Owner' } : LEADER,
+        ...(!ofService && rows.some(({ replicas }) => replicas.length > 1) ? [FOLLOWERS] : []),
+        moveColumn(ofService ? 'ownership' : 'leadership'),
         EPOCH,
         ...measureColumns(rows, 'Load', 'load', compactText),
         ...measureColumns(rows, 'Size', 'sizeBytes', bytesText),
@@ -158,8 +167,8 @@ function Followers({
   );
 }
 
-function moveText({ move, aim, leader }: Assignment): string | null {
-  if (move !== null) return `${move.role === 'leader' ? 'leadership' : 'copy'} to ${move.to}, ${move.step}`;
+function moveText({ move, aim, leader }: Assignment, role: string): string | null {
+  if (move !== null) return `${move.role === 'leader' ? role : 'copy'} to ${move.to}, ${move.step}`;
   if (aim === undefined) return null;
-  return `planned: ${aim.leader === leader ? `copies on ${aim.replicas.join(', ')}` : `leadership to ${aim.leader}`}`;
+  return `planned: ${aim.leader === leader ? `copies on ${aim.replicas.join(', ')}` : `${role} to ${aim.leader}`}`;
 }

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 import { useEffect, useErrorBoundary, useRef } from 'preact/hooks';
-import { fleetNouns } from '../brokers/reads.ts';
+import { fleetNouns, useBrokers } from '../brokers/reads.ts';
 import { useQuery } from '../data/query.ts';
 import { href, route, type Route } from '../data/route.ts';
 import { askForToken, isLimited, mayOperate, session, type Identity } from '../data/session.ts';
@@ -23,6 +23,7 @@ import { LIMITED_VIEWS, VIEWS } from './views.ts';
 const OUTCOME_MS = 6_000;
 /** The health asks every node and visits every shard. Only the overview reads it after each change. */
 const HEALTH_REST_MS = 5_000;
+const FLEET_REST_MS = 30_000;
 
 const views = (): typeof VIEWS => (isLimited() ? LIMITED_VIEWS : VIEWS);
 
@@ -35,6 +36,9 @@ export function App(): JSX.Element {
 function Shell({ identity }: { readonly identity: Identity }): JSX.Element {
   const at = useStore(route);
   const health = useQuery(...HEALTH, at.page === '' ? undefined : HEALTH_REST_MS);
+  // Every view chooses its words by whether the brokers are workers.
+  useBrokers(FLEET_REST_MS);
+  useStore(fleetNouns);
   const main = useRef<HTMLElement>(null);
   const place = `${at.page}/${at.subject}`;
   useScrollMemory(at);

@@ -2,6 +2,7 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Broker } from '../../../placement/model/index.ts';
 import { isGone, nounsOf, servicesOf } from '../brokers/state.ts';
+import { byFleet } from '../brokers/reads.ts';
 import { ignoreSecondClick } from '../ui/clicks.ts';
 import { compareNames, shortName } from '../ui/text.ts';
 import { KINDS, sourceOf, type Field } from './changes.ts';
@@ -34,14 +35,16 @@ export function ChangeForm({ brokers, onAdd }: Props): JSX.Element {
         <select id="change" value={key} onChange={({ currentTarget }) => setKey(currentTarget.value)}>
           {[...KINDS].map(([value, { title, fields }]) => (
             <option key={value} value={value} disabled={lacksNames(fields)}>
-              {title}
+              {byFleet(title, title.replace('a broker', 'a worker'))}
             </option>
           ))}
         </select>
       </div>
       {KINDS.get(key)?.fields.map((field, i) => (
         <div key={`${key} ${field.label}`}>
-          <label for={`value-${i}`}>{field.label}</label>
+          <label for={`value-${i}`}>
+            {field.type === 'broker' ? byFleet(field.label, 'Worker') : field.label}
+          </label>
           <Input id={`value-${i}`} field={field} names={names} />
         </div>
       ))}

@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { durationText } from '../../../src/views/duration.ts';
+import { byFleet } from '../brokers/reads.ts';
 import { asCallError } from '../data/rpc.ts';
 import { call, session } from '../data/session.ts';
 import { useStore } from '../data/store.ts';
@@ -148,17 +149,19 @@ function Result({ preview, again }: { readonly preview: Preview; readonly again:
         {preview.outages.some(({ harm }) => harm === 'refuses_appends') && (
           <HarmFigure label="Refusing appends" harm="refuses_appends" preview={preview} />
         )}
-        <Figure label="Promotions" value={numberText(promotions)}>
-          of followers, for lost leaders
+        <Figure label={byFleet('Promotions', 'Failovers')} value={numberText(promotions)}>
+          {byFleet('of followers, for lost leaders', 'for lost owners')}
         </Figure>
-        <Figure label="Leader moves" value={numberText(preview.leaderMoves)}>
+        <Figure label={byFleet('Leader moves', 'Moves')} value={numberText(preview.leaderMoves)}>
           {preview.leaderMoves === preview.minimumLeaderMoves ? 'the proven minimum' : 'orderly hand-overs'}
         </Figure>
-        <Figure label="Copy moves" value={numberText(copyMoves)}>
-          {notes.join('; ') || 'of followers'}
-        </Figure>
+        {byFleet(true, copyMoves > 0) && (
+          <Figure label="Copy moves" value={numberText(copyMoves)}>
+            {notes.join('; ') || 'of followers'}
+          </Figure>
+        )}
         {preview.load && (
-          <Figure label="Busiest broker" value={preview.load.after.toFixed(2)}>
+          <Figure label={byFleet('Busiest broker', 'Busiest worker')} value={preview.load.after.toFixed(2)}>
             times its bound; now {preview.load.before.toFixed(2)}
           </Figure>
         )}

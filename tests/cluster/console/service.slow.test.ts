@@ -1,7 +1,7 @@
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { joinCluster, type Worker } from '../../../src/client/index.ts';
 import { Cluster, until } from '../../support/processes/cluster.ts';
-import { expectText, openBoth } from './site.ts';
+import { expectText, goTo, openBoth } from './site.ts';
 import { expectAccessible, PATIENT, useBrowser } from './tab.ts';
 
 let cluster: Cluster;
@@ -34,6 +34,25 @@ it("a service's page shows failed requests, and resumes a parked shard", async (
   await page.getByRole('button', { name: 'Resume carts/1' }).click();
   await page.getByRole('dialog').getByRole('button', { name: 'Resume carts/1', exact: true }).click();
   await expect.poll(() => worker.shards().length, PATIENT).toBe(4);
+});
+
+it('the pages and the tables of the command line speak of workers and owners', async () => {
+  const page = await open(`http://${cluster.address(0)}/#/shards`);
+  await expectText([page], 'Which worker owns each shard', 'Shard State Owner Move');
+  await goTo([page], 'levels');
+  await expectText([page], 'each worker owns', 'All shards');
+  for (const [line, head] of [
+    ['resolve carts --shard 0', /^SHARD +OWNER +EPOCH/],
+    ['shard list', /^SHARD +OWNER +STATE +MOVE/],
+    ['shard show carts/0', /^SHARD +OWNER +STATE +MOVE/],
+    ['resource show carts', /^KIND +NAME +SHARDS +WORKERS +LABELS\nservice +carts +4 +1 /],
+    ['broker list', /^WORKER .* SHARDS +MAX/],
+    ['placement levels', /^SHARDS +w1$/m],
+  ] as const) {
+    const command = cluster.run(line.split(' '));
+    await command.exited;
+    expect(command.stdout).toMatch(head);
+  }
 });
 
 it("a service's page follows a deploy", async () => {

@@ -1,3 +1,4 @@
+import { hasWorkerLabel } from '../../../../placement/model/broker/workers.ts';
 import type { AdminClient } from '../../../client/index.ts';
 import { catchUpText } from '../../../views/catch-up-text.ts';
 import { clusterCommand, type Session } from '../../framework/cluster-command.ts';
@@ -35,9 +36,12 @@ export function waitUntilEmpty(session: Session, id: string, afterwards: string)
   return waitUntil(session, {
     until: `${id} has no copies`,
     async check() {
-      const { leaders, copies, lifecycle } = (await client.call('broker.show', { id })).broker;
+      const { leaders, copies, lifecycle, labels } = (await client.call('broker.show', { id })).broker;
       isLive = lifecycle === 'live';
-      const text = `${id}: ${counted(leaders, 'leader')}, ${counted(copies, 'copy', 'copies')} left`;
+      const left = hasWorkerLabel(labels)
+        ? counted(copies, 'shard')
+        : `${counted(leaders, 'leader')}, ${counted(copies, 'copy', 'copies')}`;
+      const text = `${id}: ${left} left`;
       if (copies === 0) return { done: true, text, left: 0 };
       const status = await client.call('placement.status').catch(unlessDenied);
       if (status === null) return { done: false, text, left: leaders + copies };

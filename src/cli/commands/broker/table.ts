@@ -15,6 +15,7 @@ const MAX_LINK_LINES = 10;
 
 const TONES = { live: 'good', draining: 'warning', down: 'bad', left: 'bad' } as const;
 
+const COPIES: Column<BrokerItem> = { name: 'COPIES', cell: ({ copies }) => copies };
 const NOTES: Column<BrokerItem> = { name: 'NOTES', cell: (broker) => marksText(broker) || null };
 
 /**
@@ -22,15 +23,16 @@ const NOTES: Column<BrokerItem> = { name: 'NOTES', cell: (broker) => marksText(b
  * @param nowMs The cluster time, or `null` if no Raft leader has told it.
  */
 export function brokerTable(brokers: readonly BrokerItem[], nowMs: number | null, wide: boolean): string {
+  const areWorkers = brokers.length > 0 && brokers.every(({ labels }) => hasWorkerLabel(labels));
   const columns: readonly Column<BrokerItem>[] = [
-    { name: 'ID', cell: ({ id }) => id },
+    { name: areWorkers ? 'WORKER' : 'ID', cell: ({ id }) => id },
     { name: 'ZONE', cell: ({ zone }) => zone },
     ...(brokers.some(releaseOf) ? [RELEASE] : []),
     { name: 'LIFECYCLE', cell: ({ lifecycle }) => lifecycle, tone: ({ lifecycle }) => TONES[lifecycle] },
     { name: 'DRAIN', cell: ({ drain }) => drain },
     ...(brokers.some((broker) => marksText(broker) !== '') ? [NOTES] : []),
-    { name: 'LEADERS', cell: ({ leaders }) => leaders },
-    { name: 'COPIES', cell: ({ copies }) => copies },
+    { name: areWorkers ? 'SHARDS' : 'LEADERS', cell: ({ leaders }) => leaders },
+    ...(areWorkers ? [] : [COPIES]),
     { name: 'MAX', cell: ({ maxShards }) => maxShards },
     { name: 'WEIGHT', cell: ({ weight }) => weight },
     { name: 'CONTACT', cell: (broker) => (nowMs === null ? null : contactText(broker, nowMs)) },

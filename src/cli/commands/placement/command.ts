@@ -1,5 +1,6 @@
 import { Option } from 'commander';
 import { viewCommand, type Session } from '../../framework/cluster-command.ts';
+import { areServices } from '../../framework/services.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import type { View } from '../../framework/output/output.ts';
@@ -42,9 +43,12 @@ export function definePlacement(noun: CliCommand, environment: CliEnvironment): 
       .addOption(omitZerosOption())
       .example('placement plan -o wide'),
     environment,
-    async ({ client, format }, options: ZerosOptions) => {
-      const plan = await client.call('placement.plan', { omitZeros: omitsZeros(format, options) });
-      return { data: plan, text: (wide) => planText(plan, wide) };
+    async (session, options: ZerosOptions) => {
+      const plan = await session.client.call('placement.plan', {
+        omitZeros: omitsZeros(session.format, options),
+      });
+      const ofServices = await areServices(session, Object.keys(plan.totals.byResource));
+      return { data: plan, text: (wide) => planText(plan, wide, { ofServices }) };
     },
   );
   addLayout(noun, environment);
@@ -52,14 +56,16 @@ export function definePlacement(noun: CliCommand, environment: CliEnvironment): 
   addPolicy(noun, environment);
 }
 
-async function readLevels({ client, format }: Session, options: LevelsOptions): Promise<View> {
+async function readLevels(session: Session, options: LevelsOptions): Promise<View> {
+  const { client, format } = session;
   const data = await client.call('placement.levels', {
     ...(options.by === 'load' && { by: 'load' }),
     omitZeros: omitsZeros(format, options),
   });
   const { load } = data;
   if (load !== undefined) return { data, text: (wide) => loadText(load, wide) };
-  if (isSmall(data) || !isForPeople(format)) return { data, text: () => levelsText(data) };
+  const ofServices = await areServices(session, Object.keys(data.leaders));
+  if (isSmall(data) || !isForPeople(format)) return { data, text: () => levelsText(data, ofServices) };
   const standing = await readStanding(client, format === 'wide');
-  return { data, text: (wide) => rankedLevelsText(data, standing, wide) };
+  return { data, text: (wide) => rankedLevelsText(data, standing, wide, ofServices) };
 }

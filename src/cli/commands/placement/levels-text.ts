@@ -36,39 +36,54 @@ export function isSmall({ leaders, leadersTotal }: Levels): boolean {
 }
 
 /** Returns a line for each resource, the table of all counts, and how far apart brokers are. */
-export function levelsText(levels: Levels): string {
+export function levelsText(levels: Levels, areServices = false): string {
   const rows = Object.entries(levels.leaders);
   const zeros = Object.fromEntries(Object.keys(levels.leadersTotal).map((id) => [id, 0]));
   const lines = rows.map(([key, counts]) => balanceLine(key, { ...zeros, ...counts }));
-  return [...lines, '', grid(levels, rows), ...summaryLines(levels, true)].join('\n');
+  const summary = summaryLines(levels, true, areServices);
+  return [...lines, '', grid(levels, rows, areServices), ...summary].join('\n');
 }
 
 /** Returns the levels of a large cluster, with the unbalanced resources and brokers first. */
-export function rankedLevelsText(levels: Levels, standing: Standing, wide: boolean): string {
+export function rankedLevelsText(
+  levels: Levels,
+  standing: Standing,
+  wide: boolean,
+  areServices = false,
+): string {
   const distance = ([key]: ResourceRow): number => standing.distances.get(key) ?? 0;
   const all = Object.entries(levels.leaders).sort((a, b) => distance(b) - distance(a));
   const { rows, rest } = excerpt(all, { noun: 'resource', wide });
   const tables =
     Object.keys(levels.leadersTotal).length <= MOST_COLUMNS
-      ? [grid(levels, rows), ...rest]
-      : [resourceList(rows, standing, wide), ...rest, '', ...brokerList(levels, standing, wide)];
-  const head = `resources with unbalanced leaders: ${standing.unbalanced} of ${all.length}`;
-  return [head, '', ...tables, ...summaryLines(levels, wide)].join('\n');
+      ? [grid(levels, rows, areServices), ...rest]
+      : [
+          resourceList(rows, standing, wide, areServices),
+          ...rest,
+          '',
+          ...brokerList(levels, standing, wide, areServices),
+        ];
+  const head = `resources with unbalanced ${areServices ? 'shards' : 'leaders'}: ${standing.unbalanced} of ${all.length}`;
+  return [head, '', ...tables, ...summaryLines(levels, wide, areServices)].join('\n');
 }
 
 /** Returns a table of leaderships, copies and bytes with a column for each broker. */
-function grid({ leadersTotal, copiesTotal, bytesTotal }: Levels, resources: readonly ResourceRow[]): string {
+function grid(
+  { leadersTotal, copiesTotal, bytesTotal }: Levels,
+  resources: readonly ResourceRow[],
+  areServices = false,
+): string {
   const brokers = Object.keys(leadersTotal);
   type Row = readonly [string, Readonly<Record<string, number | string>>];
   const rows: Row[] = [
     ...resources.map(([key, counts]): Row => [resourceText(key), counts]),
     ['total', leadersTotal],
-    ['copies', copiesTotal],
   ];
+  if (!areServices) rows.push(['copies', copiesTotal]);
   if (bytesTotal !== undefined)
     rows.push(['size', Object.fromEntries(brokers.map((id) => [id, bytesText(bytesTotal[id] ?? 0)]))]);
   const columns: Column<Row>[] = [
-    { name: 'LEADERS', cell: ([name]) => name },
+    { name: areServices ? 'SHARDS' : 'LEADERS', cell: ([name]) => name },
     ...brokers.map((id) => ({
       name: id,
       cell: ([, counts]: Row) => (Object.hasOwn(counts, id) ? counts[id]! : 0),
@@ -81,6 +96,7 @@ function resourceList(
   rows: readonly ResourceRow[],
   { distances, unbalanced }: Standing,
   wide: boolean,
+  areServices: boolean,
 ): string {
   // A resource without a distance is known to be balanced only if all unbalanced ones have theirs.
   const otherwise = distances.size === unbalanced ? 0 : null;
@@ -88,7 +104,7 @@ function resourceList(
     [
       { name: 'RESOURCE', cell: ([key]) => resourceText(key) },
       { name: 'TO MOVE', cell: ([key]) => distances.get(key) ?? otherwise },
-      { name: 'LEADERS', cell: ([, counts]) => highestText(counts, wide) },
+      { name: areServices ? 'OWNERS' : 'LEADERS', cell: ([, counts]) => highestText(counts, wide) },
     ],
     rows,
   );
@@ -98,6 +114,7 @@ function brokerList(
   { leadersTotal, copiesTotal, bytesTotal }: Levels,
   { shares }: Standing,
   wide: boolean,
+  areServices: boolean,
 ): string[] {
   const all = Object.entries(leadersTotal).map(([id, leaders]) => {
     const { floor = 0, ceiling = null } = shares.get(id) ?? {};
@@ -106,26 +123,31 @@ function brokerList(
   });
   all.sort((a, b) => b.off - a.off || b.leaders - a.leaders);
   const columns: Column<(typeof all)[number]>[] = [
-    { name: 'BROKER', cell: ({ id }) => id },
-    { name: 'LEADERS', cell: ({ leaders }) => leaders },
+    { name: areServices ? 'WORKER' : 'BROKER', cell: ({ id }) => id },
+    { name: areServices ? 'SHARDS' : 'LEADERS', cell: ({ leaders }) => leaders },
     { name: 'SHARE', cell: ({ share }) => share },
-    { name: 'COPIES', cell: ({ id }) => copiesTotal[id] ?? 0 },
   ];
+  if (!areServices) columns.push({ name: 'COPIES', cell: ({ id }) => copiesTotal[id] ?? 0 });
   if (bytesTotal !== undefined)
     columns.push({ name: 'SIZE', cell: ({ id }) => bytesText(bytesTotal[id] ?? 0) });
-  const { rows, rest } = excerpt(all, { noun: 'broker', wide });
+  const { rows, rest } = excerpt(all, { noun: areServices ? 'worker' : 'broker', wide });
   return [table(columns, rows), ...rest];
 }
 
-function summaryLines(levels: Levels, wide: boolean): string[] {
-  return ['', ...spreadLines(levels, wide), ...pairLines(levels.worstPair, 'shards'), ...zoneLines(levels)];
+function summaryLines(levels: Levels, wide: boolean, areServices = false): string[] {
+  return [
+    '',
+    ...spreadLines(levels, wide, areServices),
+    ...pairLines(levels.worstPair, 'shards'),
+    ...zoneLines(levels),
+  ];
 }
 
 /** The reasons for which a broker is left out of every spread. */
 const ABSENT: ReadonlySet<string> = new Set(['down', 'left', 'drained']);
 
 /** Returns the actual spreads, and then those without the brokers that should have no share. */
-function spreadLines(levels: Levels, wide: boolean): string[] {
+function spreadLines(levels: Levels, wide: boolean, areServices: boolean): string[] {
   const { actual, leftOut } = levels;
   const resources = Object.keys(levels.leaders).length;
   const named = (rows: readonly LeftOut[]): string =>
@@ -138,14 +160,19 @@ function spreadLines(levels: Levels, wide: boolean): string[] {
     );
   const absent = leftOut.filter(({ reason }) => ABSENT.has(reason));
   const limited = leftOut.filter(({ reason }) => !ABSENT.has(reason));
-  const lines = [`leader spread: ${leaderSpreadText(actual)}`, `copy spread: ${copySpreadText(actual)}`];
+  const lines = areServices
+    ? [`spread of shards: ${leaderSpreadText(actual)}`]
+    : [`leader spread: ${leaderSpreadText(actual)}`, `copy spread: ${copySpreadText(actual)}`];
   if (absent.length > 0) lines.push(`left out: ${named(absent)}`);
   if (limited.length === 0) return lines;
   lines.push(`counted, but not meant to have a share: ${named(limited)}`);
   const leftOutOf = new Map<string, number>();
   for (const row of leftOut) leftOutOf.set(row.broker, (leftOutOf.get(row.broker) ?? 0) + row.resources);
   const hasOthers = Object.keys(levels.leadersTotal).some((id) => (leftOutOf.get(id) ?? 0) < resources);
-  if (hasOthers) lines.push(`among the brokers that should lead: ${leaderSpreadText(levels)}`);
+  if (hasOthers)
+    lines.push(
+      `among the ${areServices ? 'workers that should have shards' : 'brokers that should lead'}: ${leaderSpreadText(levels)}`,
+    );
   return lines;
 }
 

@@ -42,6 +42,9 @@ const MOVE_COLUMNS: readonly Column<PlannedMove>[] = [
   ...WHY,
 ];
 
+/** The move of a service's shard only changes its owner, so its table does without these columns. */
+const OF_COPIES: ReadonlySet<string> = new Set(['ROLE', 'COPIES', 'DROPS']);
+
 const STEP_COLUMNS: readonly Column<Step>[] = [
   { name: 'NEXT PASS', cell: ({ step }) => step },
   ...WHAT,
@@ -149,7 +152,7 @@ export function planText(
     readonly later: readonly DueRow[];
   } & NextLayout,
   wide: boolean,
-  { hasReasons = wide } = {},
+  { hasReasons = wide, ofServices = false } = {},
 ): string {
   const { layout, pending, moves, steps, totals, paused } = plan;
   const current = currentLayoutLines(plan);
@@ -161,18 +164,26 @@ export function planText(
     ...(isPreview ? [WAITS.settling] : []),
     ...current,
   ];
-  const moved = { leaderMoves: 'LEADER MOVES', copies: 'COPIES', drops: 'DROPS' };
-  const flow = {
-    leadersIn: 'LEADERS IN',
-    leadersOut: 'LEADERS OUT',
-    copiesIn: 'COPIES IN',
-    copiesOut: 'COPIES OUT',
-  };
+  const moved = ofServices
+    ? { leaderMoves: 'MOVES' }
+    : { leaderMoves: 'LEADER MOVES', copies: 'COPIES', drops: 'DROPS' };
+  const flow = ofServices
+    ? { leadersIn: 'SHARDS IN', leadersOut: 'SHARDS OUT' }
+    : {
+        leadersIn: 'LEADERS IN',
+        leadersOut: 'LEADERS OUT',
+        copiesIn: 'COPIES IN',
+        copiesOut: 'COPIES OUT',
+      };
   const tables = [
-    table(MOVE_COLUMNS, moves, hasReasons),
+    table(
+      MOVE_COLUMNS.filter(({ name }) => !ofServices || !OF_COPIES.has(name)),
+      moves,
+      hasReasons,
+    ),
     totalsTable('REASON', totals.byReason, moved, wide),
     totalsTable('RESOURCE', totals.byResource, moved, wide),
-    totalsTable('BROKER', totals.byBroker, flow, wide),
+    totalsTable(ofServices ? 'WORKER' : 'BROKER', totals.byBroker, flow, wide),
     ...bytesTables(plan.levels, wide),
   ];
   const tail = [

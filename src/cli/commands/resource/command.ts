@@ -1,3 +1,4 @@
+import { hasWorkerLabel } from '../../../../placement/model/broker/workers.ts';
 import { resourceKey } from '../../../../placement/model/fields/names.ts';
 import type { ResourceItem } from '../../../wire/index.ts';
 import { resourceArgument } from '../../framework/arguments.ts';
@@ -12,6 +13,7 @@ import {
   type Column,
   type View,
 } from '../../framework/output/output.ts';
+import { isService } from '../../framework/services.ts';
 import { dryRunOption, withClusterWait } from '../../framework/wait/wait.ts';
 import { waitIfAsked } from '../../framework/wait/placed.ts';
 import { addAlter, addProtect } from './alter.ts';
@@ -21,13 +23,21 @@ import { cutOffCautions } from './questions.ts';
 import { constraintsText } from './settings.ts';
 import { addVerb, revisionOption, selectorOption, targetOf, withTarget, type TargetOptions } from './verb.ts';
 
-const COLUMNS: readonly Column<ResourceItem>[] = [
-  { name: 'KIND', cell: ({ kind }) => kind },
-  { name: 'NAME', cell: ({ name }) => name },
+const NAMING: readonly Column<ResourceItem>[] = [
+  { name: 'KIND', cell: (row) => (isService(row) ? 'service' : row.kind) },
+  // Commands need the kind of a service that is a cache, so its name shows that.
+  { name: 'NAME', cell: (row) => (isService(row) ? resourceText(resourceKey(row)) : row.name) },
   { name: 'SHARDS', cell: ({ shards }) => shards },
+];
+
+/** A table of services does without these, because workers keep no copies. */
+const OF_COPIES: readonly Column<ResourceItem>[] = [
   { name: 'RF', cell: ({ replicationFactor }) => replicationFactor },
   { name: 'DURABLE', cell: ({ durable }) => durable },
   { name: 'ZONE POLICY', cell: ({ zonePolicy }) => zonePolicy },
+];
+
+const COLUMNS: readonly Column<ResourceItem>[] = [
   { name: 'LABELS', cell: ({ labels }) => pairsText(labels) },
   { name: 'REVISION', wide: true, cell: ({ resourceRevision }) => resourceRevision },
 ];
@@ -35,7 +45,7 @@ const COLUMNS: readonly Column<ResourceItem>[] = [
 /** The columns that a table has only if one of its resources uses that setting. */
 const RARE_COLUMNS: readonly (Column<ResourceItem> & { readonly usual?: boolean })[] = [
   { name: 'MIN IN SYNC', cell: ({ minInSync }) => minInSync ?? null },
-  { name: 'CONSTRAINTS', cell: ({ constraints }) => (constraints ? constraintsText(constraints) : null) },
+  { name: 'CONSTRAINTS', cell: ownConstraints },
   { name: 'LEADER ZONES', cell: ({ leaderZones }) => (leaderZones ? leaderZones.join(',') || 'any' : null) },
   { name: 'EXCLUSIVE', cell: ({ exclusive }) => exclusive ?? true, usual: true },
   { name: 'SETTLE MS', cell: ({ settleMs }) => settleMs ?? null },
@@ -61,7 +71,11 @@ function addReads(noun: CliCommand, environment: CliEnvironment): void {
   viewCommand(show, environment, async ({ client }, { kind }: TargetOptions, [name = '']) => {
     const data = await client.call('resource.show', resourceArgument(name, kind));
     const { resource, workers = 0 } = data;
-    const view = viewOf(data, [resource]);
+    const view = viewOf(
+      data,
+      [resource],
+      isService(resource) ? [{ name: 'WORKERS', cell: () => data.workers ?? null }] : [],
+    );
     if (resource.shards === 1 || workers <= resource.shards) return view;
     const note =
       `${workers} workers share ${resource.shards} shards, so some have none ` +
@@ -70,11 +84,26 @@ function addReads(noun: CliCommand, environment: CliEnvironment): void {
   });
 }
 
-function viewOf(data: object, rows: readonly ResourceItem[]): View {
+/** Leaves out the label that makes a resource a service, since the kind says that. */
+function ownConstraints({ constraints }: ResourceItem): string | null {
+  if (!constraints) return null;
+  const labels = Object.entries(constraints.brokers ?? {}).filter(
+    ([key, value]) => !hasWorkerLabel({ [key]: value }),
+  );
+  return constraintsText({ ...constraints, brokers: Object.fromEntries(labels) }) || null;
+}
+
+function viewOf(
+  data: object,
+  rows: readonly ResourceItem[],
+  more: readonly Column<ResourceItem>[] = [],
+): View {
   const used = RARE_COLUMNS.filter((column) =>
     rows.some((row) => column.cell(row) !== (column.usual ?? null)),
   );
-  return { data, names: rows.map(resourceKey), text: (wide) => table([...COLUMNS, ...used], rows, wide) };
+  const ofCopies = rows.length > 0 && rows.every(isService) ? [] : OF_COPIES;
+  const columns = [...NAMING, ...more, ...ofCopies, ...COLUMNS, ...used];
+  return { data, names: rows.map(resourceKey), text: (wide) => table(columns, rows, wide) };
 }
 
 function addRename(noun: CliCommand, environment: CliEnvironment): void {

@@ -12,6 +12,7 @@ import type { CliEnvironment } from '../../framework/environment.ts';
 import { clusterCommand, viewCommand, type Session } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import { knownResources } from '../../framework/known-names.ts';
+import { areServices } from '../../framework/services.ts';
 import { lacksQuorum } from '../../framework/without-quorum.ts';
 import { addDiscard } from './discard.ts';
 import { addPark } from './park.ts';
@@ -47,10 +48,11 @@ export function defineShard(noun: CliCommand, environment: CliEnvironment): void
         throw error;
       });
       if (list.items.length === 0) await checkNames(client, filter);
+      const isService = await ofServices(session, list.items);
       return {
         data: list,
         names: list.items.map(({ shard }) => shard),
-        text: (wide) => listText(list, wide),
+        text: (wide) => listText(list, wide, isService),
       };
     },
   );
@@ -61,9 +63,10 @@ export function defineShard(noun: CliCommand, environment: CliEnvironment): void
       .printsNames()
       .example('shard show orders/3'),
     environment,
-    async ({ client }, _options, [shard = '']) => {
-      const answer = await client.call('shard.show', { shard });
-      return { data: answer, names: [answer.assignment.shard], text: () => shownText(answer) };
+    async (session, _options, [shard = '']) => {
+      const answer = await session.client.call('shard.show', { shard });
+      const isService = await ofServices(session, [answer.assignment]);
+      return { data: answer, names: [answer.assignment.shard], text: () => shownText(answer, isService) };
     },
   );
   clusterCommand(
@@ -72,15 +75,23 @@ export function defineShard(noun: CliCommand, environment: CliEnvironment): void
       .description('explain why a shard is where it is, and where it is going')
       .example('shard explain cache:kv/0'),
     environment,
-    async ({ client, show }, _options, [shard = '']) => {
-      const answer = await client.call('shard.explain', { shard });
-      show({ data: answer, text: () => explainedText(answer) });
+    async (session, _options, [shard = '']) => {
+      const answer = await session.client.call('shard.explain', { shard });
+      const isService = await ofServices(session, [answer]);
+      session.show({ data: answer, text: () => explainedText(answer, isService) });
     },
   );
   addAdopt(noun, environment);
   addAbandon(noun, environment);
   addPark(noun, environment);
   addDiscard(noun, environment);
+}
+
+function ofServices(session: Session, rows: readonly { readonly shard: string }[]): Promise<boolean> {
+  return areServices(
+    session,
+    rows.map(({ shard }) => splitShard(shard).resource),
+  );
 }
 
 const KEPT_ASIDE = 'A broker that returns with more records keeps them aside until you delete them';
@@ -183,17 +194,16 @@ async function checkNames(client: AdminClient, filter: AdminParams<'shard.list'>
  * Without a quorum, shows people what one node last knew. Programs get only the error, because the rows may
  * be out of date.
  */
-async function showLastKnown(
-  { client, format, show }: Session,
-  filter: AdminParams<'shard.list'>,
-): Promise<void> {
+async function showLastKnown(session: Session, filter: AdminParams<'shard.list'>): Promise<void> {
+  const { client, format, show } = session;
   if (format !== 'table' && format !== 'wide') return;
   const list = await listShards(client, { ...filter, consistency: 'local' }).catch(() => null);
   if (list === null) return;
+  const isService = await ofServices(session, list.items);
   show({
     data: list,
     text: (wide) =>
-      `${listText(list, wide)}\n\nThis is what one node last knew. Without a quorum, ${WITHOUT_QUORUM}.`,
+      `${listText(list, wide, isService)}\n\nThis is what one node last knew. Without a quorum, ${WITHOUT_QUORUM}.`,
   });
 }
 

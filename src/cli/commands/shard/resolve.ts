@@ -1,3 +1,4 @@
+import { splitShard } from '../../../../placement/model/fields/names.ts';
 import { causeText } from '../../../views/condition-text.ts';
 import { parseCount, resourceArgument } from '../../framework/arguments.ts';
 import { clusterCommand } from '../../framework/cluster-command.ts';
@@ -6,11 +7,12 @@ import type { CliEnvironment } from '../../framework/environment.ts';
 import { pairsText, table, type Column } from '../../framework/output/output.ts';
 import type { AdminClient, AdminParams, AdminResult } from '../../../client/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
+import { areServices } from '../../framework/services.ts';
 import { readOwner } from '../../framework/without-quorum.ts';
 
-const COLUMNS: readonly Column<AdminResult<'resolve'>>[] = [
+const columnsOf = (isService: boolean): Column<AdminResult<'resolve'>>[] => [
   { name: 'SHARD', cell: ({ shard }) => shard },
-  { name: 'LEADER', cell: ({ leader }) => leader },
+  { name: isService ? 'OWNER' : 'LEADER', cell: ({ leader }) => leader },
   { name: 'EPOCH', cell: ({ epoch }) => epoch },
   { name: 'ADDRESSES', cell: ({ addresses }) => pairsText(addresses) },
 ];
@@ -23,14 +25,16 @@ export function defineResolve(noun: CliCommand, environment: CliEnvironment): vo
       .option('--shard <n>', 'the number of a shard, in place of a key', parseCount)
       .example('resolve orders customer-42', 'resolve cache:kv --shard 0'),
     environment,
-    async ({ client, show }, { shard }: { shard?: number }, [resource = '', key]) => {
+    async (session, { shard }: { shard?: number }, [resource = '', key]) => {
+      const { client, show } = session;
       if ((key === undefined) === (shard === undefined))
         throw new EvenkeelError('usage', 'give either a key or --shard');
       const answer = await resolve(client, { ...resourceArgument(resource, undefined), key, shard });
       const { condition } = answer;
       if (condition?.condition === 'unknown')
         environment.note(`warning: ${answer.leader} is the best guess: ${causeText(condition)}\n`);
-      show({ data: answer, text: (wide) => table(COLUMNS, [answer], wide) });
+      const columns = columnsOf(await areServices(session, [splitShard(answer.shard).resource]));
+      show({ data: answer, text: (wide) => table(columns, [answer], wide) });
     },
   );
 }

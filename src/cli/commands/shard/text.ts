@@ -12,8 +12,8 @@ export type ShardList = Omit<AdminResult<'shard.list'>, 'next'>;
 /** A row of the shard table. `found` is absent for a shard that is served. */
 type Row = Assignment & { readonly found: AdminResult<'shard.show'>['condition'] };
 
-const COLUMNS: readonly Column<Row>[] = [
-  { name: 'SHARD', cell: ({ shard }) => shard },
+const OF_SERVICES: readonly Column<Row>[] = [{ name: 'OWNER', cell: ({ leader }) => leader }];
+const OF_BROKERS: readonly Column<Row>[] = [
   { name: 'LEADER', cell: ({ leader }) => leader },
   { name: 'REPLICAS', cell: ({ replicas }) => replicas.join(',') },
   {
@@ -21,12 +21,21 @@ const COLUMNS: readonly Column<Row>[] = [
     cell: ({ inSync }) => inSync.join(','),
     tone: ({ inSync, replicas }) => (inSync.length < replicas.length ? 'warning' : null),
   },
+];
+
+/** The shard of a service has an owner, and no other copies. */
+const columnsOf = (isService: boolean): Column<Row>[] => [
+  { name: 'SHARD', cell: ({ shard }) => shard },
+  ...(isService ? OF_SERVICES : OF_BROKERS),
   {
     name: 'STATE',
     cell: stateText,
     tone: (row) => (stateText(row) === 'unserved' ? 'bad' : stateText(row) === 'active' ? null : 'warning'),
   },
-  { name: 'MOVE', cell: ({ move }) => move && `${move.role} to ${move.to} (${move.step})` },
+  {
+    name: 'MOVE',
+    cell: ({ move }) => move && `${isService ? 'owner' : move.role} to ${move.to} (${move.step})`,
+  },
   { name: 'GENERATION', wide: true, cell: ({ generation }) => generation },
   { name: 'EPOCH', wide: true, cell: ({ epoch }) => epoch },
   { name: 'FAILED MOVES', wide: true, cell: ({ failedMoves }) => failedMoves },
@@ -41,6 +50,7 @@ function stateText({ state, found }: Row): string {
 export function listText(
   { items, conditions = {}, problems, unplaced = 0 }: ShardList,
   wide: boolean,
+  isService: boolean,
 ): string {
   const rows = items.map((row): Row => ({ ...row, found: conditions[row.shard] }));
   const problem: Column<Row> = {
@@ -51,12 +61,18 @@ export function listText(
   };
   const hasProblems = problems !== undefined || rows.some((row) => stateText(row) !== row.state);
   const rest = `\n\nnot placed yet: ${counted(unplaced, 'shard')} of the cluster; \`evenkeel placement plan\` says why`;
-  return table([...COLUMNS, ...(hasProblems ? [problem] : [])], rows, wide) + (unplaced === 0 ? '' : rest);
+  return (
+    table([...columnsOf(isService), ...(hasProblems ? [problem] : [])], rows, wide) +
+    (unplaced === 0 ? '' : rest)
+  );
 }
 
 type Shown = Pick<AdminResult<'shard.show'>, 'assignment' | 'decision' | 'condition' | 'catchUps'>;
 
-export function shownText({ assignment, decision, condition, catchUps = [] }: Shown): string {
+export function shownText(
+  { assignment, decision, condition, catchUps = [] }: Shown,
+  isService: boolean,
+): string {
   const why =
     decision === null
       ? 'imported: this cluster has not moved it yet'
@@ -67,7 +83,7 @@ export function shownText({ assignment, decision, condition, catchUps = [] }: Sh
     ({ broker, error }) => `the copy on ${broker} has failed${error === '' ? '' : `: ${error}`}`,
   );
   return [
-    table(COLUMNS, [{ ...assignment, found: condition }], true),
+    table(columnsOf(isService), [{ ...assignment, found: condition }], true),
     '',
     ...seen,
     ...failed,
@@ -109,15 +125,23 @@ function decidedLines(
   ];
 }
 
-export function explainedText(explained: AdminResult<'shard.explain'>): string {
+export function explainedText(explained: AdminResult<'shard.explain'>, isService: boolean): string {
   const { shard, assignment, decision, condition, place, moves, next, waiting, history } = explained;
-  const now = assignment === null ? `${shard} is not placed` : shownText({ assignment, decision, condition });
+  const now =
+    assignment === null
+      ? `${shard} is not placed`
+      : shownText({ assignment, decision, condition }, isService);
   const aim = assignment?.aim;
   const steps = [
     ...(aim === undefined
       ? []
-      : [`aim: ${aim.leader} leads, copies on ${aim.replicas.join(',')} (${aim.reason})`]),
-    ...moves.flatMap((move) => [...decidedLines(`move: ${move.role}`, move), `  ${MOVE_STATES[move.state]}`]),
+      : [
+          `aim: ${aim.leader} ${isService ? 'owns it' : `leads, copies on ${aim.replicas.join(',')}`} (${aim.reason})`,
+        ]),
+    ...moves.flatMap((move) => [
+      ...decidedLines(`move: ${isService ? 'owner' : move.role}`, move),
+      `  ${MOVE_STATES[move.state]}`,
+    ]),
     // The next pass's steps are left out if a move starts, since the lines above already show that step.
     ...next
       .filter(() => moves.every(({ state }) => state !== 'starts'))
