@@ -1,4 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
+import { joinCluster } from '../../../src/client/index.ts';
 import { Cluster, Process, rpc, until } from '../../support/processes/cluster.ts';
 import { loaded, useBrowser } from './tab.ts';
 
@@ -50,6 +51,12 @@ it('under dev, buttons make the cluster lopsided, kill a broker and start it aga
   await page.getByText('61 shards lack a copy').first().waitFor();
   await page.getByRole('button', { name: 'Start b3' }).click();
   await page.getByText('every copy is in sync').waitFor();
+
+  const worker = await joinCluster({ id: 'w1', endpoints: [address], resources: { jobs: { shards: 2 } } });
+  onTestFinished(() => worker.close());
+  await page.getByText('4 of 4').first().waitFor();
+  const buttons = await page.getByRole('region', { name: 'Demo' }).getByRole('button').allInnerTexts();
+  expect(buttons, 'the demo cannot kill a worker').toEqual(['Make it lopsided', 'Kill b3']);
 });
 
 it.each([

@@ -174,16 +174,15 @@ it('a view that cannot be read does not keep the rows of the one before it', asy
   expect(await page.getByRole('table').count()).toBe(0);
 });
 
-it('the plan of a file with a resource that has no assignments shows where its shards would go', async () => {
+it('the map of a file with a resource that has no assignments shows where its shards would go', async () => {
   const old = skewed({ name: 'old', brokers: BROKERS, leaders: [1, 1, 1, 1, 1, 1], replicationFactor: 1 });
   const file = clusterFile(BROKERS, [old]);
   const resources = [...file.resources, { name: 'new', shards: 12, replicationFactor: 1 }];
   writeFileSync(join(directory, 'new.json'), JSON.stringify({ ...file, resources }));
   const unplaced = new Process(['console', '-f', join(directory, 'new.json')]);
   onTestFinished(async () => void (await unplaced.kill()));
-  const page = await open(`${await unplaced.line(/^http:/)}#/plan`);
-  const after = page.getByRole('table', { name: 'After' });
-  await expect.poll(() => countsOf(after, 'All leaders'), PATIENT).toEqual([3, 3, 3, 3, 3, 3]);
+  const page = await open(`${await unplaced.line(/^http:/)}#/levels`);
+  await expect.poll(() => countsOf(page, 'All leaders'), PATIENT).toEqual([3, 3, 3, 3, 3, 3]);
 });
 
 it('a large heat map draws only the cells near the view, and has the right cells and names in its far corner', async () => {

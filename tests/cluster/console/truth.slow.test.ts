@@ -156,3 +156,16 @@ it('a release that keeps crashing shows its crashes', async () => {
   const crashes = page.locator('td[data-name="Crashes and failures"]');
   await expect.poll(() => crashes.allInnerTexts(), PATIENT).toEqual(['0', '3']);
 });
+
+it('bad news that has been read since the last quorum has the time at which it was read', async () => {
+  const cluster = await Cluster.start({ nodes: 3 });
+  onTestFinished(() => cluster.stop());
+  const page = await open(`http://${cluster.address(0)}/`);
+  await expectText([page], 'All is well');
+  await Promise.all([1, 2].map((node) => cluster.killNode(node)));
+  await expectText([page], 'Stale since', 'The nodes have no leader');
+  const since = /Stale since (\S+)/.exec(await textOf(page.getByRole('main')))[1];
+  await cluster.killNode(0);
+  await expectText([page], /As of \S+: The nodes have no leader/);
+  await expectNoText([page], `As of ${since}`);
+});

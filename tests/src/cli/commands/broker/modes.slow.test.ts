@@ -123,7 +123,7 @@ it('a broker above its cap is listed until its copies have somewhere to go', asy
   await run('broker set b1 --max-shards 3');
   const { note } = await world.cli('broker set b2 --max-shards 2 --wait-timeout 5s');
   expect(note).toMatch(/1 above its cap after 5s/);
-  expect(await run('broker list')).toMatch(/^b2 .* set,over-cap /m);
+  expect(await run('broker list')).toMatch(/^b2 .* over-cap,set /m);
   expect(await run('cluster health', 10)).toMatch(/\[-\] settings: b2 has 3 of maxShards 2/);
   await run('broker set b3 --no-max-shards --wait');
   expect(await run('cluster health')).toMatch(/settings: an operator has set maxShards of b1/);
