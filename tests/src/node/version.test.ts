@@ -87,6 +87,10 @@ it('the version comes back from a snapshot, and health shows a hold', async () =
   expect(checks).toContainEqual({
     severity: 'planned',
     guide: 'health',
+    section: 'versions',
+    title: 'An upgrade is not finished',
+    level: 'note',
+    view: 'nodes',
     command: 'evenkeel cluster version',
     name: 'versions',
     ok: true,
