@@ -169,3 +169,18 @@ it('bad news that has been read since the last quorum has the time at which it w
   await expectText([page], /As of \S+: The nodes have no leader/);
   await expectNoText([page], `As of ${since}`);
 });
+
+it('without a quorum, a cluster that has no exclusive resource is not called an outage', async () => {
+  const cluster = await Cluster.start({ nodes: 3 });
+  onTestFinished(() => cluster.stop());
+  await cluster.import({
+    version: 1,
+    brokers: brokers(1),
+    ...streams({ clicks: [['b1']] }, { exclusive: false }),
+  });
+  const page = await open(`http://${cluster.address(0)}/#/resources`);
+  await expectText([page], 'clicks');
+  await Promise.all([1, 2].map((node) => cluster.killNode(node)));
+  await goTo([page], '');
+  await expectText([page], 'all go on without the nodes', 'At risk The nodes have no leader');
+});
