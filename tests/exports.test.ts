@@ -33,15 +33,16 @@ const EXPORTS = {
       shardOf startBroker stateByKey storageChecks`,
     types: `
       ActiveShard AdminAnswer AdminArguments AdminClientOptions AdminMethod AdminParams AdminResult
-      AnswerOf CallHandlers CallOptions MessageOf
-      AppendOptions Appended Attempt Awaitable Broker BrokerAnswers BrokerClientHandlers BrokerClientOptions
-      BrokerLog BrokerOptions BrokerStorage BrokerView CertificateMessage Clock CloseOptions Closed
+      AnswerOf AppendOptions Appended Attempt Awaitable Broker BrokerAnswers BrokerClientHandlers BrokerClientOptions
+      BrokerLog BrokerOptions BrokerStorage BrokerView CallHandlers CallOptions
+      CertificateMessage Clock CloseOptions Closed
       ConnectionOptions CopiesOptions Copy CopyAddress CopyAddressMessage CopyReportMessage CopyState
       CopyStatus DiscardMessage DiskHealth DiskSpace DroppedLog EpochStarts ErrorCode ExitOptions FailedCopy
       Follower Following FoundLog GateOptions
       HandleOptions HistoryPosition IncomingShard Inventory InventoryResource KeptMessage
       KeyCall KeyShard KeyedState Lifecycle LinksMessage LoadReportMessage LocalCopy LogId LogStorage
-      ManagedCopies Move Net NewCopy NewShard NoteName OwnedShard Owner Peer Position Progress ProxyOptions Random
+      ManagedCopies MessageOf Move Net NewCopy NewShard NoteName OwnedShard Owner
+      Peer Position Progress ProxyOptions Random
       ReadResult Registration RequestCountsMessage RequestKey RequestRoute RequestShard ResourceOptions Router
       RouterOptions RunOptions RunningCheck SendOptions ServeOptions ServedShard ShardReportMessage
       ShardResult StateByKeyOptions StorageCheck StorageCheckOptions StoreCount StoredRecord Target Timer

@@ -1,6 +1,6 @@
 // The words for a broker's state, which the command line, health and the console share.
 import type { Broker } from '../../placement/model/broker/broker.ts';
-import { hasFailingHandlers } from '../../placement/model/index.ts';
+import { hasFailingHandlers } from '../../placement/model/broker/damping.ts';
 
 /** A broker's row, with as much as is known of what `broker.list` adds to it. */
 export interface Known extends Broker {

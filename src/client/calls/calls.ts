@@ -87,16 +87,27 @@ export class Calls<Name extends string, State> {
   }
 
   /**
-   * Waits for the calls that are open now, and until other workers have read their last answers. Later calls are not awaited,
-   * since a program may go on making them. Returns how many calls are still open at the time limit.
+   * Waits for the calls that are open now. Later ones are not awaited, since a program may go on making them. Returns how many
+   * are still open at the time limit.
    */
   async drain(limitMs: number): Promise<number> {
-    const { clock } = this.#session.connecting;
-    const [awaited, endMs] = [[...this.#open], clock.now() + limitMs];
+    const awaited = [...this.#open];
     const countOpen = (): number => awaited.filter((call) => this.#open.has(call)).length;
-    do await sleep(clock, RECHECK_MS);
-    while ((countOpen() > 0 || this.#links.isClosing) && clock.now() < endMs);
+    await this.#waitWhile(() => countOpen() > 0, limitMs);
     return countOpen();
+  }
+
+  /** Waits until other workers have read their last replies. The end of the process would discard those that are still buffered. */
+  flush(limitMs: number): Promise<void> {
+    return this.#waitWhile(() => this.#links.isClosing, limitMs);
+  }
+
+  async #waitWhile(holds: () => boolean, limitMs: number): Promise<void> {
+    const { clock } = this.#session.connecting;
+    const endMs = clock.now() + limitMs;
+    // It waits at least once, since a link closes only in the next turn of the event loop.
+    do await sleep(clock, RECHECK_MS);
+    while (holds() && clock.now() < endMs);
   }
 
   async call(resource: Name, key: string, message: unknown, given?: CallOptions): Promise<unknown> {

@@ -1,6 +1,5 @@
 // Takes the upgrade that opens a link away from whichever HTTP server of the process gets it, before the program sees it.
 import { subscribe } from 'node:diagnostics_channel';
-import { setMaxListeners } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import type { Server as NetServer } from 'node:net';
 import type { Duplex } from 'node:stream';
@@ -12,7 +11,7 @@ import { processWide } from '../process-wide.ts';
 export const LINK_HEADER = 'evenkeel-link';
 
 /** Takes the upgrade, or answers it with a refusal. */
-type Acceptor = (request: IncomingMessage, socket: Duplex, head: Buffer, serverCloses: AbortSignal) => void;
+type Acceptor = (request: IncomingMessage, socket: Duplex, head: Buffer, server: NetServer) => void;
 
 type Server = NetServer & { shouldUpgradeCallback?: (request: IncomingMessage) => boolean };
 
@@ -37,13 +36,6 @@ export function watchForLinks(server: Server | undefined): void {
   const decide = server?.shouldUpgradeCallback;
   if (server === undefined || decide === undefined || watched.has(server)) return;
   watched.add(server);
-  let closing = newController();
-  const close = server.close.bind(server);
-  server.close = (...args) => {
-    closing.abort();
-    closing = newController();
-    return close(...args);
-  };
   server.shouldUpgradeCallback = (request) => {
     const name = request.headers[LINK_HEADER];
     if (typeof name !== 'string') return decide.call(server, request);
@@ -52,16 +44,10 @@ export function watchForLinks(server: Server | undefined): void {
     server.on('upgrade', standIn);
     queueMicrotask(() => server.off('upgrade', standIn));
     holdBack(server, request, (_, [, socket, head]) =>
-      (acceptors.get(name) ?? refuse)(request, socket as Duplex, head as Buffer, closing.signal),
+      (acceptors.get(name) ?? refuse)(request, socket as Duplex, head as Buffer, server),
     );
     return true;
   };
-}
-
-function newController(): AbortController {
-  const controller = new AbortController();
-  setMaxListeners(0, controller.signal);
-  return controller;
 }
 
 function refuse(request: IncomingMessage, socket: Duplex, head: Buffer): void {

@@ -64,6 +64,7 @@ export class Link {
   #answering = 0;
   #isFlushDue = false;
   #wasUsed = false;
+  #hasReplied = false;
   #closesWhenIdle = false;
 
   constructor(options: LinkOptions) {
@@ -79,8 +80,9 @@ export class Link {
     return this.#phase === 'open';
   }
 
+  /** Whether the link has been closed, but the other worker may not have read all its replies. */
   get isClosing(): boolean {
-    return this.#phase === 'closed' && this.#socket !== null;
+    return this.#phase === 'closed' && this.#socket !== null && this.#hasReplied;
   }
 
   /** Begins to use a socket whose other end has proved itself. */
@@ -188,6 +190,7 @@ export class Link {
     this.#answering++;
     const reply = await this.#options.take(call, waitMs);
     this.#answering--;
+    this.#hasReplied = true;
     this.#replies.push([id, ...reply]);
     this.#flushSoon();
   }

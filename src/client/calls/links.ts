@@ -1,8 +1,9 @@
 import type { Agent, IncomingMessage } from 'node:http';
-import { isIPv6 } from 'node:net';
+import { isIPv6, type Server } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { Clock } from '../../platform/clock.ts';
 import { WebSocket, WebSocketServer } from '../../platform/net/ws.ts';
+import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { messageOf } from '../../platform/thrown.ts';
 import { answer, ANSWERS, callerOfUpgrade } from '../http/caller.ts';
 import { CALLER_HEADER, REFUSED_BY_HEADER } from '../http/headers.ts';
@@ -18,6 +19,7 @@ const SUBPROTOCOL = 'evenkeel.calls.1';
 const PATH = '/evenkeel-calls';
 /** How long a link may take to open, ms. A busy worker accepts only one connection in each turn of its event loop. */
 const CONNECT_MS = 10_000;
+const SERVER_POLL_MS = 250;
 const SOCKET_OPTIONS = { perMessageDeflate: false, maxPayload: MAX_FRAME_BYTES };
 
 interface LinksOptions {
@@ -126,8 +128,8 @@ export class Links {
     return link;
   }
 
-  #accept(request: IncomingMessage, socket: Duplex, head: Buffer, serverCloses: AbortSignal): void {
-    const { id, owners } = this.#options;
+  #accept(request: IncomingMessage, socket: Duplex, head: Buffer, server: Server): void {
+    const { id, clock, owners } = this.#options;
     const caller = callerOfUpgrade(request, socket, head);
     const { sender = '', token = '', claim = '' } = parseProof(request.headers[CALLER_HEADER]) ?? {};
     const peer = { id: /^"([^"]+)"$/.exec(claim)?.[1] ?? '', hopKey: sender };
@@ -136,11 +138,13 @@ export class Links {
     if (!isProven || request.headers['sec-websocket-protocol'] !== SUBPROTOCOL)
       return answer(caller, 421, ANSWERS.notOwner, { [REFUSED_BY_HEADER]: ownHopKey() });
     this.#server.handleUpgrade(request, socket, head, (accepted) => {
-      const link = this.#add(peer, serverCloses);
-      // A server does not finish closing while it has a connection.
-      const retire = (): void => link.retire();
-      serverCloses.addEventListener('abort', retire);
-      accepted.once('close', () => serverCloses.removeEventListener('abort', retire));
+      // A server does not finish closing while it has a connection, and has no event for the beginning of its close.
+      const wasListening = server.listening;
+      const hasServerClosed = (): boolean => wasListening && !server.listening;
+      const [link, timer] = [this.#add(peer, hasServerClosed), new ResettableTimer(clock)];
+      const watch = (): void => (hasServerClosed() ? link.retire() : timer.set(watch, SERVER_POLL_MS));
+      if (wasListening) watch();
+      accepted.once('close', () => timer.clear());
       link.opened(accepted);
       if (peer.id < id) this.#offered.set(nameOf(peer), link);
       this.#keepOne(peer);
@@ -155,13 +159,13 @@ export class Links {
     current.retire();
   }
 
-  #add(peer: Peer, serverCloses?: AbortSignal): Link {
+  #add(peer: Peer, hasServerClosed = (): boolean => false): Link {
     const { clock, owners, take, onReached } = this.#options;
     const link: Link = new Link({
       clock,
       peer: `worker ${peer.id}`,
       async take(call, waitMs) {
-        if (serverCloses?.aborted === true) return refusal("the owner's server is closing");
+        if (hasServerClosed()) return refusal("the owner's server is closing");
         if (!owners.knows(peer.hopKey, [call.resource]))
           return refusal('the owner does not know the caller as a worker of this resource');
         onReached();

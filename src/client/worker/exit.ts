@@ -128,6 +128,7 @@ async function endProcess<Name extends string, State>(
     monitor.report(new EvenkeelError('internal', `onExit has failed: ${describeThrown(thrown)}`));
     process.exitCode = 1;
   }
+  await calls?.flush(leftMs());
   awaited.delete(session);
   if (awaited.size === 0) setTimeout(() => process.exit(), FLUSH_MS).unref();
 }

@@ -255,6 +255,15 @@ export class Ownership<Name extends string, State> implements RequestScope {
     };
   }
 
+  /** Like `hold`, for the work of other shards. The wait takes nothing from an idle shard's time to save. */
+  awaitOthers(): () => void {
+    const release = this.hold();
+    return () => {
+      if (this.#phase === 'draining' && !this.mayCall) this.#drainingAtMs = this.#host.clock.now();
+      release();
+    };
+  }
+
   checkLease(): void {
     // The check is skipped once the shard is lost. Without a lease, each check would make the host interrupt
     // all shards again.

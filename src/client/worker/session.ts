@@ -319,7 +319,7 @@ export class WorkerSession<Name extends string, State> {
       const isOverdue = this.#phase.name === 'closing' && timeoutMs > 0 && clock.now() >= endMs;
       const left = isOverdue ? this.shards().length : 0;
       if (left > 0) this.monitor.report(cutShort(left, timeoutMs));
-      this.#quiesce();
+      this.#quiesce({ isUrgent: !this.#client.isReady });
       return this.#shards.isIdle || clock.now() >= lastSaveAtMs;
     };
     this.#shards.close(lastSaveAtMs, timeoutMs - departMs);
@@ -349,12 +349,13 @@ export class WorkerSession<Name extends string, State> {
 
   /** Ends the shards of a closing worker whose nodes are away. They could not move anyway, and the saves need what is left of the lease. */
   #saveAlone(): void {
-    if (this.#phase.name === 'closing' && this.options.onDeactivate !== undefined) this.#quiesce();
+    if (this.#phase.name === 'closing' && this.options.onDeactivate !== undefined)
+      this.#quiesce({ isUrgent: true });
   }
 
-  #quiesce(): void {
+  #quiesce(how: { readonly isUrgent: boolean }): void {
     this.#enter('quiescing');
-    this.#shards.quiesce();
+    this.#shards.quiesce(how);
   }
 
   #enter(name: 'closing' | 'quiescing' | 'stopped'): void {

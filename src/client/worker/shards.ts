@@ -293,13 +293,17 @@ export class WorkerShards<Name extends string, State> {
     if (this.#departure.keepsShards) client.beatNow();
   }
 
-  /** Ends every ownership gracefully, and begins no new one. */
-  quiesce(): void {
+  /**
+   * Ends every ownership gracefully, and begins no new one.
+   *
+   * @param isUrgent Whether the saves need what is left of the lease, so that no shard may wait for the calls of another.
+   */
+  quiesce({ isUrgent }: { readonly isUrgent: boolean }): void {
     if (this.#isQuiescing) return;
     this.#isQuiescing = true;
     this.#departure?.stop();
     const owned = [...this.#runners.values()].flatMap(({ ownership }) => ownership ?? []);
-    leaveTogether(owned, this.#options.clock, this.#options.handOverMs);
+    if (!isUrgent) leaveTogether(owned, this.#options.clock, this.#options.handOverMs);
     this.update(this.#permission, 'all');
   }
 

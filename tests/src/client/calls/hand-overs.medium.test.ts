@@ -146,6 +146,21 @@ it('the last worker finishes a call to an idle shard while it closes', async () 
   expect({ answer: await call, errors }).toEqual({ answer: 'answer', errors: [] });
 });
 
+it('at the last stop, an idle shard is saved although a slow handler still runs', async () => {
+  const [begun, saved] = [barrier(2), Promise.withResolvers<void>()];
+  let isLast = false;
+  const { w1, w2 } = await startCallService(
+    (holds) => holds && begun().then(() => saved.promise.then(() => 'answer')),
+    { onDeactivate: ({ shard }) => isLast && shard === 1 && saved.resolve() },
+  );
+  await w2.close();
+  const call = w1.call('keys', OF_W1, true);
+  await Promise.all([begun(), w1.call('keys', OF_W2, false)]);
+  isLast = true;
+  await w1.close();
+  expect(await call).toBe('answer');
+});
+
 it('a route calls its own leaving shard from a listener of its body', async () => {
   const { w1, startMove } = await startCallService((_, __, { id }) => id);
   const begun = Promise.withResolvers<ServedShard>();
