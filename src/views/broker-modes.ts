@@ -48,7 +48,7 @@ export function drainLines(broker: Broker, copies: number): string[] {
 }
 
 export function deadDrainText(id: string): string {
-  return `${id} does not run, so it hands nothing over: start it, wait until its copies are replaced, or evict it to replace them at once`;
+  return `${id} does not run, so it hands nothing over: start it. If its shards have other copies in sync, you can also wait until its own are replaced, or evict it`;
 }
 
 /** Says why a broker is damped. A time in which it was unreachable counts as a down. */

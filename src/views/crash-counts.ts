@@ -5,10 +5,13 @@ import { isServing, type Broker } from '../../placement/model/index.ts';
  * of the one whose place it takes, so only the last worker of each such line counts.
  */
 export function countCrashes(workers: readonly Broker[]): number {
-  const inherited = new Set(
-    workers.flatMap((row) => (isServing(row) ? (row.downsAtMs ?? []) : (row.downsAtMs?.slice(0, -1) ?? []))),
-  );
-  return workers
-    .filter((row) => isServing(row) || !inherited.has(row.downsAtMs?.at(-1) ?? NaN))
-    .reduce((sum, { downsAtMs = [] }) => sum + downsAtMs.length, 0);
+  // Workers that die together have equal times, so each heir stands for only one of them.
+  const inherited = workers.flatMap((row) => (isServing(row) ? row.downsAtMs : row.downsAtMs?.slice(0, -1)) ?? []);
+  let crashes = 0;
+  for (const row of workers) {
+    const heir = isServing(row) ? -1 : inherited.indexOf(row.downsAtMs?.at(-1) ?? NaN);
+    if (heir === -1) crashes += row.downsAtMs?.length ?? 0;
+    else inherited.splice(heir, 1);
+  }
+  return crashes;
 }

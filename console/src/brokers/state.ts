@@ -51,7 +51,7 @@ export function isSilent(broker: BrokerItem): boolean {
 /** Returns everything that sets a broker apart from a live one. Its lifecycle comes first. */
 export function modesOf(broker: Known): string[] {
   const isEmpty = broker.copies === 0;
-  const drain = isEmpty ? 'drained' : isGone(broker) ? 'drain waits' : 'draining';
+  const drain = isEmpty ? 'drained' : isGone(broker) && !isWorker(broker) ? 'drain waits' : 'draining';
   return [
     ...(isGone(broker) ? [broker.lifecycle] : []),
     ...(broker.drain || broker.lifecycle === 'draining' ? [drain] : []),
