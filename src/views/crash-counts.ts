@@ -6,7 +6,9 @@ import { isServing, type Broker } from '../../placement/model/index.ts';
  */
 export function countCrashes(workers: readonly Broker[]): number {
   // Workers that die together have equal times, so each heir stands for only one of them.
-  const inherited = workers.flatMap((row) => (isServing(row) ? row.downsAtMs : row.downsAtMs?.slice(0, -1)) ?? []);
+  const inherited = workers.flatMap(
+    (row) => (isServing(row) ? row.downsAtMs : row.downsAtMs?.slice(0, -1)) ?? [],
+  );
   let crashes = 0;
   for (const row of workers) {
     const heir = isServing(row) ? -1 : inherited.indexOf(row.downsAtMs?.at(-1) ?? NaN);

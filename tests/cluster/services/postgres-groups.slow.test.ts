@@ -129,7 +129,9 @@ describe('different keys', () => {
   const addToAll = (carts: Carts, item: unknown) => KEYS.map((key) => carts.add(key, item));
 
   it('share the statements of their loads and changes', async (context) => {
-    const { carts, pool } = await start(context, { onAlarm() {} });
+    // On a busy machine, a running clock would end the slice of 5 ms between two edits, and so split their statement.
+    const clock = { ...createSystemClock(), now: () => 0 };
+    const { carts, pool } = await start(context, { clock, onAlarm() {} });
     await pool.query(
       `INSERT INTO evenkeel_documents (resource, key, data) SELECT 'carts', key, json_build_object('items', ARRAY[key], 'old', $2::json) FROM unnest($1::text[]) key`,
       [KEYS, JSON.stringify('\0\ud800')],
