@@ -22,7 +22,7 @@ const runnable = (block: Block): Command[] =>
   block.mayRun ? commandsOf(block).filter((command) => !isProjectTask(command)) : [];
 
 /** These need a cluster without credentials. */
-const FIRST_SERVICES = ['docs/tutorial-service.md', 'docs/tutorial-sidecar.md'];
+const FIRST_SERVICES = ['docs/tutorial-service.md', 'docs/tutorial-sidecar.md', 'docs/guides/calls.md'];
 
 /** The tutorial comes last, because it kills a broker. */
 const WITH_COMMANDS = PAGES.filter(
