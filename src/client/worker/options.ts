@@ -68,8 +68,8 @@ export interface RequestShard<Name extends string = string, State = undefined> e
 
 /** The handlers of `onCall`, by resource. A handler gets a message and its shard, and returns the answer. */
 export type CallHandlers<Name extends string = string, State = undefined> = {
-  // A method's parameter may be narrowed, so a handler can state the type of its message.
   readonly [Resource in Name]?: {
+    /** Answers a message. It is declared as a method, so that a handler may state a narrower type for the message. */
     answer(message: unknown, shard: RequestShard<Resource, State>): unknown;
   }['answer'];
 };
