@@ -66,7 +66,7 @@ export const checkSchema = z.object({
     .enum(LEVELS)
     .optional()
     .describe('how much attention it needs now, if it fails or has a note: a severity, `unknown` or `note`'),
-  view: z
+  consoleView: z
     .enum(VIEWS)
     .optional()
     .describe('the view of the console that shows more, if it fails or has a note'),
@@ -101,15 +101,15 @@ export function asCheck(finding: Finding): HealthCheck {
   };
 }
 
-function headlineOf(finding: Finding, row: CheckRow): Pick<HealthCheck, 'title' | 'level' | 'view'> {
+function headlineOf(finding: Finding, row: CheckRow): Pick<HealthCheck, 'title' | 'level' | 'consoleView'> {
   const { ok, unknown, shards } = finding;
   if (unknown && finding.title === undefined)
-    return { title: 'The state of the shards is unknown', level: 'unknown', view: 'nodes' };
+    return { title: 'The state of the shards is unknown', level: 'unknown', consoleView: 'nodes' };
   const title = finding.title ?? (ok ? row.noteTitle : undefined) ?? row.title;
   const view = finding.view ?? row.view;
   return {
     title: typeof title === 'string' ? title : title(shards ?? 0),
     level: finding.level ?? (unknown ? 'unknown' : ok ? 'note' : row.severity),
-    ...(view && { view }),
+    ...(view && { consoleView: view }),
   };
 }

@@ -23,7 +23,7 @@ interface Link {
   readonly href: string;
 }
 
-const LINKS: Readonly<Record<NonNullable<Check['view']>, Link>> = {
+const LINKS: Readonly<Record<NonNullable<Check['consoleView']>, Link>> = {
   nodes: { text: 'See the nodes', href: '#/nodes' },
   affected: { text: 'See the shards', href: '#/shards?affected=yes' },
   unhealthy: { text: 'See the shards', href: '#/shards?unhealthy=yes' },
@@ -52,15 +52,22 @@ export function verdictOf(checks: readonly Check[]): Verdict {
   const firstUnknown = checks.find(({ unknown }) => unknown);
   const findings = checks
     .filter((check) => check.unknown !== true || check === firstUnknown)
-    .flatMap(({ level, ...check }): Finding[] => (level ? [{ ...check, level, link: linkOf(check) }] : []))
+    .flatMap(findingOf)
     .sort((a, b) => LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level));
   const level = findings[0]?.level ?? 'fine';
   const titles = findings.filter((finding) => finding.level === level).map(({ title }) => `${title}.`);
   return { level, findings, summary: titles.join(' ') || 'Every shard is served and has all its copies.' };
 }
 
+/** In a rolling upgrade, the page may be connected to a node that sends no level and no title. Its failures count too. */
+function findingOf(check: Check): Finding[] {
+  const { ok, unknown, severity, summary, name } = check;
+  const level = check.level ?? (ok ? undefined : unknown ? 'unknown' : severity);
+  return level ? [{ title: summary ?? name, ...check, level, link: linkOf(check) }] : [];
+}
+
 /** Returns the link to a check's view, or to the one broker or service that all its findings are about. */
-function linkOf({ view, findings = [], moreFindings }: Check): Link | undefined {
+function linkOf({ consoleView: view, findings = [], moreFindings }: Check): Link | undefined {
   const only = (field: string): string | undefined => {
     const [value, ...others] = new Set(findings.map(({ fields }) => fields[field]));
     return typeof value === 'string' && others.length === 0 && !moreFindings ? value : undefined;

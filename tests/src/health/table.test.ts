@@ -25,7 +25,7 @@ it('a failed check carries its row, whatever command its detail quotes', () => {
     section: 'brokers',
     title: 'Not every broker is up',
     level: 'risk',
-    view: 'brokers',
+    consoleView: 'brokers',
     command: 'evenkeel broker list',
   });
 });
@@ -37,5 +37,5 @@ it('a finding may name a better title and command than the table', () => {
 
 it('a check that a node cannot judge leads to the section on the quorum', () => {
   const check = asCheck({ name: 'copies', ok: false, unknown: true, detail: '' });
-  expect(check).toMatchObject({ level: 'unknown', section: 'leader', view: 'nodes' });
+  expect(check).toMatchObject({ level: 'unknown', section: 'leader', consoleView: 'nodes' });
 });
