@@ -4,11 +4,12 @@ import type { QueuedMove } from '../walk/index.ts';
 type Counts = Map<string, number>;
 
 /** Adds to the levels of a cluster what they will be once the moves have finished. */
-export function withAfterMoves(levels: Levels, moves: readonly QueuedMove[]): Levels {
+export function withAfterMoves(levels: Levels, moves: readonly QueuedMove[], balancesLoad: boolean): Levels {
   if (moves.length === 0) return levels;
   const leadersTotal: Counts = new Map(Object.entries(levels.leadersTotal));
   const copiesTotal: Counts = new Map(Object.entries(levels.copiesTotal));
   const bytes: Counts = new Map(Object.entries(levels.bytesTotal ?? {}));
+  const loadChange: Counts = new Map();
   const leaders = new Map<string, Counts>();
   for (const { row, resource, role, from, to, drops, adds } of moves) {
     // A move in flight adds nothing, because its destination counts as a copy already.
@@ -18,11 +19,13 @@ export function withAfterMoves(levels: Levels, moves: readonly QueuedMove[]): Le
       leaders.set(resource, new Map(Object.entries(levels.leaders[resource] ?? {})));
     if (role !== 'leader') continue;
     shift(leadersTotal, from, to, 1);
+    if (balancesLoad && row.load) shift(loadChange, from, to, row.load);
     shift(leaders.get(resource)!, from, to, 1);
   }
   return {
     ...levels,
     ...(levels.bytesTotal && { bytesAfterMoves: Object.fromEntries(bytes) }),
+    ...(loadChange.size > 0 && { loadChange: Object.fromEntries(loadChange) }),
     afterMoves: {
       leaders: Object.fromEntries(
         Array.from(leaders, ([key, counts]) => [

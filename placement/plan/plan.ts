@@ -3,6 +3,7 @@ import {
   compareShards,
   stopText,
   findZoneRisks,
+  policyInForce,
   WAITS,
   writeStep,
   type Hold,
@@ -105,7 +106,11 @@ function describe(
     nextDeadlineMs,
     // Measuring the levels reads all rows, so it is done only if the caller reads them.
     get levels() {
-      return (levels ??= withAfterMoves(measure(snapshot), entries));
+      return (levels ??= withAfterMoves(
+        measure(snapshot),
+        entries,
+        policyInForce(snapshot.policy).loadTolerance !== null,
+      ));
     },
   };
 }

@@ -1,6 +1,5 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { loadsAfter } from '../../console/src/plan/measures.ts';
 import { atOnce, readChanges, sourceOf } from '../../console/src/what-if/changes.ts';
 import { preview, type Preview } from '../../console/src/what-if/preview.ts';
 import { parseClusterFile, parseEvents } from '../../src/cluster-file/index.ts';
@@ -89,16 +88,7 @@ it('a preview and a plan of load show the same load afterwards', () => {
     [180, 20],
     [100, 100],
   ]);
-  const now = [180, 20].map((load, b) => ({
-    broker: `b${b + 1}`,
-    load,
-    bound: 100,
-    ratio: load / 100,
-    sizeBytes: 0,
-  }));
-  const { moves } = planFile(HOT);
-  expect(loadsAfter(now, moves, HOT.assignments)?.map(({ load }) => load)).toEqual([100, 100]);
-  expect(loadsAfter(now, moves, [])).toBeUndefined();
+  expect(planFile(HOT).levels.loadChange).toEqual({ b1: -80, b2: 80 });
 });
 
 it('a preview warns of the zone losses that the moves which are due already would raise', () => {

@@ -10,7 +10,7 @@ import { planActions } from '../plan/actions.ts';
 import { MoveCatchUps } from '../plan/catch-ups.tsx';
 import { COMPARED_STREAMS, Comparison, type Sides } from '../plan/comparison.tsx';
 import { FindingsCard } from '../plan/findings.tsx';
-import { loadMeasure, loadsAfter, sizeMeasure } from '../plan/measures.ts';
+import { loadMeasure, sizeMeasure } from '../plan/measures.ts';
 import { costText, headline, MoveList, MovesByReason } from '../plan/moves.tsx';
 import { POLICY, PolicyCard } from '../plan/policy.tsx';
 import { PriceCards } from '../plan/price.tsx';
@@ -135,9 +135,9 @@ function Outlook({ plan }: { readonly plan: Planned }): JSX.Element {
   );
 }
 
-/** Adds the sizes to both sides, and the loads if the plan levels them. Such plans leave the counts as they are. */
+/** Adds the sizes to both sides, and the loads if the plan balances them. */
 function Measured({ plan, sides }: { readonly plan: Planned; readonly sides: Sides }): JSX.Element {
-  const { bytesTotal = {}, bytesAfterMoves = bytesTotal } = plan.levels;
+  const { bytesTotal = {}, bytesAfterMoves = bytesTotal, loadChange } = plan.levels;
   const tolerance = useQuery(...POLICY).data?.policy.sizeTolerance ?? null;
   const { before, after, more } = sides;
   const sized = {
@@ -145,14 +145,19 @@ function Measured({ plan, sides }: { readonly plan: Planned; readonly sides: Sid
     before: { ...before, size: sizeMeasure(before.brokers, Object.entries(bytesTotal), tolerance) },
     after: { ...after, size: sizeMeasure(after.brokers, Object.entries(bytesAfterMoves), tolerance) },
   };
-  const levelsLoad = plan.layout?.load !== undefined || plan.moves.some(({ reason }) => reason === 'load');
-  return levelsLoad ? <WithLoads plan={plan} sides={sized} /> : <Comparison {...sized} />;
+  return loadChange ? <WithLoads change={loadChange} sides={sized} /> : <Comparison {...sized} />;
 }
 
-function WithLoads({ plan, sides }: { readonly plan: Planned; readonly sides: Sides }): JSX.Element {
+function WithLoads({
+  change,
+  sides,
+}: {
+  readonly change: Readonly<Record<string, number>>;
+  readonly sides: Sides;
+}): JSX.Element {
   const { brokers: now, tolerance = null } = useQuery(...LOADS).data?.load ?? {};
-  const moving = useQuery('shard.list', { moving: true }).data?.items;
-  const then = now && moving && loadsAfter(now, plan.moves, moving);
+  const changes = new Map(Object.entries(change));
+  const then = now?.map((row) => ({ ...row, load: row.load + (changes.get(row.broker) ?? 0) }));
   const { before, after, more } = sides;
   if (then === undefined) return <Comparison {...sides} />;
   return (

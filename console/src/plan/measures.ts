@@ -1,5 +1,5 @@
 // The load and the bytes of each broker, for the two sides of a comparison.
-import type { Assignment, Broker, PlannedMove } from '../../../placement/model/index.ts';
+import type { Broker } from '../../../placement/model/index.ts';
 import { isGone } from '../brokers/state.ts';
 import { sum } from '../ui/text.ts';
 
@@ -55,26 +55,4 @@ export function sizeMeasure(
         tolerance: tolerance ?? USUAL_TOLERANCE,
       }
     : undefined;
-}
-
-/**
- * Returns the loads of the brokers once the moves are made.
- *
- * @param shards - the rows of the shards that move.
- * @returns nothing if a row is missing, as it is while the layout is only a preview.
- */
-export function loadsAfter(
-  now: readonly BrokerLoad[],
-  moves: readonly PlannedMove[],
-  shards: readonly Assignment[],
-): BrokerLoad[] | undefined {
-  const rows = new Map(shards.map((row) => [row.shard, row]));
-  const changes = new Map<string | null, number>();
-  for (const { shard, from, to } of moves.filter(({ role }) => role === 'leader')) {
-    const row = rows.get(shard);
-    if (row === undefined) return undefined;
-    changes.set(from, (changes.get(from) ?? 0) - (row.load ?? 0));
-    changes.set(to, (changes.get(to) ?? 0) + (row.load ?? 0));
-  }
-  return now.map((row) => ({ ...row, load: row.load + (changes.get(row.broker) ?? 0) }));
 }

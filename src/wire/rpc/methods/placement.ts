@@ -288,6 +288,12 @@ const plan = defineRead({
         bytesAfterMoves: bytes
           .exactOptional()
           .describe('`bytesTotal` once the moves have finished, if there are any'),
+        loadChange: z
+          .record(z.string(), z.number())
+          .exactOptional()
+          .describe(
+            'the load that each broker gains by the moves, or loses, if any load moves under `loadTolerance`',
+          ),
         afterMoves: z
           .object({
             leaders: z
