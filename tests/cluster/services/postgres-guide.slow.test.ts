@@ -14,8 +14,8 @@ import { freePorts, Process, until } from '../../support/processes/cluster.ts';
 import { startCarts, usePostgres } from '../../support/worlds/postgres-service.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
-const PAGE = ['stores', 'documents', 'testing']
-  .map((name) => readFileSync(join(ROOT, `docs/guides/${name}.md`), 'utf8'))
+const PAGE = ['docs/guides/stores', 'docs/guides/documents', 'docs/guides/testing', 'README']
+  .map((name) => readFileSync(join(ROOT, `${name}.md`), 'utf8'))
   .join('\n');
 const database = usePostgres();
 
@@ -93,6 +93,27 @@ it('the first program gives one id one cart on any worker, and recovers from a s
   expect(during.filter(({ ok }) => ok)).toEqual([]);
   proxy.isSilent = false;
   await until('an answer', async () => (await add('a@example.org')).ok, 100_000);
+});
+
+it("the README's program adds to one cart through any process", async (context) => {
+  const { env } = await database(context);
+  const [cluster, ports] = [
+    await startTestCluster({ leaseMs: 10_000, timeoutMs: 100_000 }),
+    await freePorts(2),
+  ];
+  onTestFinished(() => cluster.close());
+  const answers: string[] = [];
+  for (const port of ports) {
+    run('shop.mjs', [String(port)], { ...env, EVENKEEL_ENDPOINTS: cluster.endpoints });
+    const isOpen = () =>
+      fetch(`http://127.0.0.1:${port}/other/jam`).then(
+        ({ ok }) => ok,
+        () => false,
+      );
+    await until('an answer', isOpen, 100_000);
+    answers.push(await (await fetch(`http://127.0.0.1:${port}/ann/tea`)).text());
+  }
+  expect(answers).toEqual(['1 in the cart\n', '2 in the cart\n']);
 });
 
 it('the test of a route passes', async (context) => {
