@@ -31,7 +31,8 @@ export type Restriction = ListenerRefusal & { readonly kind: RefusalKind };
 const NEEDS_TLS: Restriction = {
   kind: 'plain',
   status: 426,
-  reason: 'this port needs TLS: use https, give a client --ca, or give a node or broker --tls-dir',
+  reason:
+    'this port needs TLS: use https, or give the caller --ca; between two nodes or two brokers, give it --tls-dir',
 };
 
 /** One TCP connection. */
