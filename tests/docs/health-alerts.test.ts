@@ -23,6 +23,13 @@ it('the alerts of a check are shipped, and are those that link to its section', 
   expect(linked.filter((line) => line.includes('/health.md')).toSorted()).toEqual(wanted.toSorted());
 });
 
+it('every check has an alert, apart from those whose entry says why not, and those that never fail', () => {
+  const excused = ['scope', 'configuration', 'modes'];
+  const neverFailing = ['versions', 'epochs', 'names', 'stopping', 'deploy'];
+  const without = NAMES.filter((name) => CHECKS[name].alerts.length === 0);
+  expect(without.toSorted()).toEqual([...excused, ...neverFailing].toSorted());
+});
+
 it('an alert that reads the result of a check is one of its alerts, and the check is scraped', () => {
   const pairs = NAMES.filter((name) => 'isScraped' in CHECKS[name]).flatMap((name) =>
     CHECKS[name].alerts.map((alert) => `${name} ${alert}`),
