@@ -2,9 +2,16 @@
 import type { HistoryEvent } from '../state/index.ts';
 import { keyHasText } from './key-search.ts';
 
+const NAMES_OF_SERVICES: Readonly<Partial<Record<string, string>>> = {
+  leader_promoted: 'owner_replaced',
+  leader_needed: 'owner_needed',
+};
+
 /** Returns the name of an event for people. `broker_drained` is the beginning of a drain, and not its end. */
-export function eventText(event: string): string {
-  return event === 'broker_drained' ? 'drain began' : event.replaceAll('_', ' ');
+export function eventText(event: string, ofServices = false): string {
+  if (event === 'broker_drained') return 'drain began';
+  const name = ofServices ? (NAMES_OF_SERVICES[event] ?? event.replace(/^broker_/, 'worker_')) : event;
+  return name.replaceAll('_', ' ');
 }
 
 /** What the time line of the console calls the end of a move, by the event that tells it. */
@@ -30,11 +37,10 @@ export function shardRanges(shards: readonly number[]): { readonly from: number;
 export function mentions(row: HistoryEvent, text: string): boolean {
   const { event, resource, shards, brokers, detail, because, by } = row;
   const keys = resource === null ? [] : [resource, ...shards.map((number) => `${resource}/${number}`)];
+  const names = [event, eventText(event), eventText(event, true), OUTCOMES[event] ?? ''];
   const wanted = text.toLowerCase();
   return (
     keys.some((key) => keyHasText(key, text)) ||
-    [event, eventText(event), OUTCOMES[event] ?? '', ...brokers, detail, because ?? '', by ?? ''].some(
-      (own) => own.toLowerCase().includes(wanted),
-    )
+    [...names, ...brokers, detail, because ?? '', by ?? ''].some((own) => own.toLowerCase().includes(wanted))
   );
 }

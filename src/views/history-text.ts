@@ -1,15 +1,16 @@
+import { isService, type Resource } from '../../placement/model/index.ts';
 import type { HistoryEvent, HistoryRow, Phrase } from '../state/index.ts';
 import { durationText } from './duration.ts';
 import { eventText } from './history-names.ts';
 import { downsText } from './broker-modes.ts';
 
-type Wording = (...values: string[]) => string;
+type Wordings = Readonly<Partial<Record<string, (...values: string[]) => string>>>;
 
 /**
  * The wording of each phrase. It is not part of the state, so it may change. A long phrase may have lost its
  * last values.
  */
-const WORDS: Readonly<Partial<Record<string, Wording>>> = {
+const WORDS: Wordings = {
   given: (...texts) => texts.join(', '),
   fields: fieldsText,
   incarnation: (number) => `incarnation ${number}`,
@@ -38,7 +39,16 @@ const WORDS: Readonly<Partial<Record<string, Wording>>> = {
   layoutSize: (id, leaderMoves, copies) => `layout ${id}: leader moves ${leaderMoves}, copies ${copies}`,
   importSize: (brokers, resources, shards) => `brokers ${brokers}, resources ${resources}, shards ${shards}`,
   member: (id, term) => `node ${id}, in term ${term}`,
-} satisfies Record<Phrase[0], Wording>;
+} satisfies Record<Phrase[0], Wordings[string]>;
+
+/** The shards of a service have owners, and neither leaders nor copies. */
+const WORDS_OF_SERVICES: Wordings = {
+  ...WORDS,
+  emptyIncarnation: (number) => `incarnation ${number}`,
+  notStopped: () => 'it has not stopped, and may own shards again',
+  move: (...move) => (move[0] === 'leader' ? `owner ${move[1]} -> ${move[2]}` : moveText(...move)),
+  layoutSize: (id, moves) => `layout ${id}: moves ${moves}`,
+};
 
 /** The details of events that store none, and whose names alone would mislead. */
 const PLAIN_DETAILS: Readonly<Partial<Record<HistoryRow['event'], string>>> = {
@@ -46,29 +56,48 @@ const PLAIN_DETAILS: Readonly<Partial<Record<HistoryRow['event'], string>>> = {
   broker_undrained: 'it no longer drains',
   drain_finished: 'it has no copies left',
 };
+const PLAIN_DETAILS_OF_SERVICES = { ...PLAIN_DETAILS, drain_finished: 'it has no shards left' };
 
 type Texts = 'detail' | 'because';
+type Worded<Row> = Omit<Row, Texts> & Pick<HistoryEvent, Texts>;
 
 /** Returns a stored event with sentences in place of its phrases. */
 export function worded<Row extends Pick<HistoryRow, Texts | 'event'>>(
   row: Row,
-): Omit<Row, Texts> & Pick<HistoryEvent, Texts> {
-  const because = row.detail[0] === 'layoutSize' ? row.because.map(causeWords) : row.because;
-  const detail = PLAIN_DETAILS[row.event] ?? phraseText(row.detail);
-  return { ...row, detail, because: phraseText(because) || null };
+  ofServices = false,
+): Worded<Row> {
+  const [words, plain] = ofServices ? [WORDS_OF_SERVICES, PLAIN_DETAILS_OF_SERVICES] : [WORDS, PLAIN_DETAILS];
+  const because =
+    row.detail[0] === 'layoutSize' ? row.because.map((cause) => causeWords(cause, ofServices)) : row.because;
+  const detail = plain[row.event] ?? phraseText(row.detail, words);
+  return { ...row, detail, because: phraseText(because, words) || null };
+}
+
+/**
+ * Returns `worded` for the events of a cluster. An event gets the words of services if its resource is one, or, if it
+ * has no resource or that is gone, if the cluster has only services.
+ */
+export function wordingFor(
+  resources: ReadonlyMap<string, Resource>,
+): <Row extends Pick<HistoryRow, Texts | 'event' | 'resource'>>(row: Row) => Worded<Row> {
+  const hasOnlyServices = resources.size > 0 && resources.values().every(isService);
+  return (row) => {
+    const resource = resources.get(row.resource ?? '');
+    return worded(row, resource === undefined ? hasOnlyServices : isService(resource));
+  };
 }
 
 /**
  * Returns the words for a layout's cause, which is stored as a code and a subject, such as `broker_down b3`.
  */
-function causeWords(cause: string): string {
+function causeWords(cause: string, ofServices: boolean): string {
   const [code = '', ...subject] = cause.split(' ');
-  return [eventText(code), ...subject].join(' ');
+  return [eventText(code, ofServices), ...subject].join(' ');
 }
 
-function phraseText(phrase: readonly string[]): string {
+function phraseText(phrase: readonly string[], words: Wordings): string {
   const [code = '', ...values] = phrase;
-  return WORDS[code]?.(...values) ?? phrase.join(' ');
+  return words[code]?.(...values) ?? phrase.join(' ');
 }
 
 function fieldsText(...triples: string[]): string {

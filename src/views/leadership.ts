@@ -8,7 +8,12 @@ import { filterHistory } from './history.ts';
  *
  * @param rows - the whole history.
  */
-export function leadershipLines(rows: readonly HistoryRow[], shard: string, leader: string): string[] {
+export function leadershipLines(
+  rows: readonly HistoryRow[],
+  shard: string,
+  leader: string,
+  ofService = false,
+): string[] {
   const found = filterHistory(rows, { shard }).findLast((row) => madeLeader(row, leader));
   // A later change of the leader may be among the events that were left out.
   if (
@@ -16,7 +21,8 @@ export function leadershipLines(rows: readonly HistoryRow[], shard: string, lead
     rows.some(({ event, revision }) => event === 'omitted' && revision > found.revision)
   )
     return [];
-  if (found.event === 'shards_placed') return [`${leader} has led it since it was placed`];
+  if (found.event === 'shards_placed')
+    return [`${leader} has ${ofService ? 'owned' : 'led'} it since it was placed`];
   if (found.event === 'shard_adopted') return [`${leader} leads it because an operator has adopted its copy`];
   const { detail, because } = worded(found);
   const [phrase, , from] = found.detail;

@@ -16,9 +16,13 @@ export type Loads = NonNullable<AdminResult<'placement.levels'>['load']>;
 /** What the cluster's brokers are called, as of the last list that a view has read. */
 export const fleetNouns = new Store(nounsOf([]));
 
+export function hasOnlyWorkers(): boolean {
+  return fleetNouns.value.one === 'worker';
+}
+
 /** Chooses the words for brokers, or those for a cluster that has only workers. The shell draws again when that changes. */
 export function byFleet<T>(ofBrokers: T, ofWorkers: T): T {
-  return fleetNouns.value.one === 'worker' ? ofWorkers : ofBrokers;
+  return hasOnlyWorkers() ? ofWorkers : ofBrokers;
 }
 
 /** Returns load and size by broker. They change slowly and the answer is long, so it is read less often than the state. */

@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 import type { AdminResult } from '../../../src/client/index.ts';
 import { eventText, shardRanges } from '../../../src/views/history-names.ts';
+import { hasOnlyWorkers } from '../brokers/reads.ts';
 import { href } from '../data/route.ts';
 import { BrokerLink, ResourceLink, Sentence, ShardLink } from '../ui/parts.tsx';
 import { Table, type Column } from '../ui/table.tsx';
@@ -14,7 +15,11 @@ const COLUMNS: readonly Column<HistoryEvent>[] = [
     sortBy: ({ id }) => id,
     cell: ({ wallMs }) => <span class="muted">{timeText(wallMs)}</span>,
   },
-  { name: 'Event', sortBy: ({ event }) => event, cell: ({ event }) => <strong>{eventText(event)}</strong> },
+  {
+    name: 'Event',
+    sortBy: ({ event }) => event,
+    cell: ({ event }) => <strong>{eventText(event, hasOnlyWorkers())}</strong>,
+  },
   {
     name: 'Concerns',
     kind: 'name',

@@ -34,7 +34,7 @@ export interface TimeLine {
 type Elections = Pick<AdminResult<'history.list'>, 'items' | 'term' | 'leaderId'>;
 
 /** Lays events out in time. They come oldest first, and a filter may have left the elections out. */
-export function timeLineOf(shown: readonly HistoryEvent[], all: Elections): TimeLine {
+export function timeLineOf(shown: readonly HistoryEvent[], all: Elections, ofServices = false): TimeLine {
   const firstId = shown[0]?.id ?? 0;
   const lastId = shown.at(-1)?.id ?? 0;
   const events = [
@@ -58,10 +58,10 @@ export function timeLineOf(shown: readonly HistoryEvent[], all: Elections): Time
   }
   return {
     brokers: [...new Set(events.flatMap(({ brokers }) => brokers))].sort(compareNames),
-    journeys: journeysOf(placed),
+    journeys: journeysOf(placed, ofServices),
     marks: placed
       .filter(({ event }) => isMark(event))
-      .map(({ event, at }) => ({ broker: event.brokers[0] ?? null, at, text: textOf(event) })),
+      .map(({ event, at }) => ({ broker: event.brokers[0] ?? null, at, text: textOf(event, ofServices) })),
     terms: starts
       .map(({ start, text }, i) => ({ start, end: starts[i + 1]?.start ?? 1, text }))
       .filter(({ start, end }) => start < end || end === 1),
@@ -85,7 +85,10 @@ function positionsOf(events: readonly HistoryEvent[]): number[] {
   return sums.map((upTo) => (sum === 0 ? 0 : upTo / sum));
 }
 
-function journeysOf(placed: readonly { readonly event: HistoryEvent; readonly at: number }[]): Journey[] {
+function journeysOf(
+  placed: readonly { readonly event: HistoryEvent; readonly at: number }[],
+  ofServices: boolean,
+): Journey[] {
   const open = new Map<string, Journey>();
   const ended: Journey[] = [];
   for (const { event, at } of placed) {
@@ -95,7 +98,7 @@ function journeysOf(placed: readonly { readonly event: HistoryEvent; readonly at
     const [from = '', to = from] = event.brokers;
     for (const number of event.shards) {
       const shard = `${event.resource}/${number}`;
-      const text = textOf({ ...event, shards: [number] });
+      const text = textOf({ ...event, shards: [number] }, ofServices);
       if (outcome === undefined) open.set(shard, { from, to, start: at, end: 1, outcome: 'open', text });
       else {
         const begun = open.get(shard);
@@ -114,10 +117,13 @@ function journeysOf(placed: readonly { readonly event: HistoryEvent; readonly at
   return [...ended, ...open.values()];
 }
 
-function textOf({ wallMs, event, resource, shards, brokers, detail }: HistoryEvent): string {
+function textOf(
+  { wallMs, event, resource, shards, brokers, detail }: HistoryEvent,
+  ofServices: boolean,
+): string {
   const subject =
     resource === null
       ? brokers.join(', ')
       : shortName(resource) + (shards.length === 1 ? `/${shards[0]}` : '');
-  return [timeText(wallMs), eventText(event), subject, detail].filter(Boolean).join(' · ');
+  return [timeText(wallMs), eventText(event, ofServices), subject, detail].filter(Boolean).join(' · ');
 }

@@ -1,4 +1,5 @@
 import type { JSX } from 'preact';
+import { hasOnlyWorkers } from '../brokers/reads.ts';
 import { both, readOf, useQuery, type Read } from '../data/query.ts';
 import { href, hrefWith, replaceSettings, type Route } from '../data/route.ts';
 import { EventList } from '../history/event-list.tsx';
@@ -97,7 +98,7 @@ export function History({ query }: Route): JSX.Element {
                   </div>
                 }
               >
-                <Lanes line={timeLineOf(items, elected)} />
+                <Lanes line={timeLineOf(items, elected, hasOnlyWorkers())} />
               </Card>
               <Card
                 title={`${counted(items.length, 'event')}${next === null && !before ? '' : ' on this page'}`}

@@ -8,7 +8,7 @@ import { causesText } from '../../../src/views/causes.ts';
 import { deployText } from '../../../src/views/deploys.ts';
 import { postponementText } from '../../../src/views/postponement.ts';
 import { durationText } from '../../../src/views/duration.ts';
-import { byFleet } from '../brokers/reads.ts';
+import { byFleet, hasOnlyWorkers } from '../brokers/reads.ts';
 import { readOf } from '../data/query.ts';
 import { Badge, Empty, Prose, Sentence } from '../ui/parts.tsx';
 import { counted, numberText } from '../ui/text.ts';
@@ -31,7 +31,9 @@ export function Progress({ status }: { readonly status: Status }): JSX.Element {
         <Phase status={status} />
         <span>
           <strong>Layout {layout.id}</strong>
-          {layout.because.length > 0 && <span class="muted"> · cause: {causesText(layout.because)}</span>}
+          {layout.because.length > 0 && (
+            <span class="muted"> · cause: {causesText(layout.because, hasOnlyWorkers())}</span>
+          )}
         </span>
       </p>
       {leaderMoves.total > 0 && <Bar label={byFleet('Leader moves', 'Moves')} {...leaderMoves} />}
@@ -128,7 +130,9 @@ function notesOf({
       : [`A new layout is being computed, for ${durationText(planningForMs)} so far.`]),
     ...(postponed ? [`The next layout waits ${postponementText(postponed)}.`] : []),
     ...(pending && planningForMs === undefined && postponed === undefined
-      ? [`The next layout comes in ${durationText(pending.inMs)}: ${causesText(pending.because)}.`]
+      ? [
+          `The next layout comes in ${durationText(pending.inMs)}: ${causesText(pending.because, hasOnlyWorkers())}.`,
+        ]
       : []),
     ...deploys.map(deployText),
     ...firstLines(

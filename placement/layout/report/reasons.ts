@@ -1,6 +1,7 @@
 import {
   hasWorkerLabel,
   isLive,
+  isService,
   resourceKey,
   splitShard,
   type MoveRole,
@@ -58,7 +59,24 @@ const RULES = {
   shutdown: 'its leader is stopping',
 };
 
-const SERVICE = {
+/** The sentences for a service, where they differ. Its shards have owners, and no copies. */
+const RULES_OF_SERVICES: Partial<typeof RULES> = {
+  resource_share: 'new shards fill each worker up to its share of the service',
+  in_sync_copy: 'it has no owner',
+  draining_last_choice: 'it has no owner, and only draining workers can take it',
+  last_choice: 'it has no owner, and only workers that should get no shard can take it',
+  constraint: "a worker that breaks the service's constraints gives it up",
+  leads_nothing: 'its owner should own nothing for now',
+  leader_zone: 'a worker in an earlier one of its leaderZones can own it',
+  home: 'it comes home to the worker that gave it away for a while',
+  load: "it is one of a chain of hand-overs that brings a worker's load nearer to its bound (policy loadTolerance)",
+  drain: 'a draining worker gives everything up',
+  resource: "the service's shards are spread unevenly",
+  cluster: "the workers' totals are uneven",
+  shutdown: 'its owner is stopping',
+};
+
+const STATES = {
   active: 'has confirmed it',
   assigning: 'does not serve it yet (it has not confirmed that it opened the shard)',
   draining: 'accepts no writes (it is fenced for a hand-over and has not drained yet)',
@@ -150,7 +168,9 @@ export class PartReasons {
     const ends = [from, to].filter((b) => b !== NONE);
     const isResourceUneven = ends.some((b) => outside(shares, b, counts[b]!) > 0);
     const rule = this.#chooseRule(s, { role, from, to }, reason, isResourceUneven);
-    const ephemeral = shards.resource(s).durable ? [] : ['there is no log to copy'];
+    const ofService = isService(shards.resource(s));
+    const sentence = (ofService ? RULES_OF_SERVICES[rule] : undefined) ?? RULES[rule];
+    const ephemeral = shards.resource(s).durable || ofService ? [] : ['there is no log to copy'];
     const own = reason === 'load' ? [`its load is ${loadText(shards.rows[s]?.load ?? 0)}`] : [];
     // A failover, a hand-over for load and a drop can only choose among the shard's copies.
     const choosesAmongCopies = reason === 'failover' || reason === 'load' || to === NONE;
@@ -162,9 +182,7 @@ export class PartReasons {
     );
     return {
       rule,
-      detail: [RULES[rule], ...own, ...ends.map((b) => `${brokers.id(b)} ${text(b)}`), ...ephemeral].join(
-        '; ',
-      ),
+      detail: [sentence, ...own, ...ends.map((b) => `${brokers.id(b)} ${text(b)}`), ...ephemeral].join('; '),
       rejected: nearest.map(({ b, bar }) => ({ broker: brokers.id(b), by: bar ?? text(b) })),
       runnerUp: to !== NONE && nearest[0]?.bar === null ? brokers.id(nearest[0].b) : null,
     };
@@ -211,7 +229,7 @@ export class PartReasons {
         : 'its copy is not in sync';
     const service =
       serves && row.inSync.includes(row.leader)
-        ? SERVICE[row.state]
+        ? STATES[row.state]
         : `does not serve it (${row.parked ? 'it is parked' : fault})`;
     const lines = row.replicas.map((id) => {
       const b = brokers.indexOf(id);
@@ -227,7 +245,7 @@ export class PartReasons {
         ? []
         : [`its load is ${loadText(row.load)}, and ${row.leader} ${this.#carries(leader)}`];
     return [
-      `${row.leader} leads and ${service}: it ${this.#sharesOf(s, 'leader').text(leader)}`,
+      `${row.leader} ${isWorker ? 'owns it' : 'leads'} and ${service}: it ${this.#sharesOf(s, 'leader').text(leader)}`,
       ...lines,
       ...load,
     ];
@@ -290,9 +308,10 @@ export class PartReasons {
     const totals = target.totals;
     const pool = this.#cluster.pool(s);
     const texts = this.#textsOf(r, role);
+    const leads = isService(this.#cluster.shards.resource(s)) ? 'owns' : 'leads';
     const text = (b: number): string => (texts[b] ??= textOf(b));
     const textOf = (b: number): string => {
-      const has = `${role === 'leader' ? 'leads' : 'has'} ${counts[b]} of ${resourceKeys[r]}`;
+      const has = `${role === 'leader' ? leads : 'has'} ${counts[b]} of ${resourceKeys[r]}`;
       if (pool.stateText(b) !== pool.lifecycle(b)) return `${has} (${pool.stateText(b)})`;
       return `${has} (floor ${shares.floor[b]}, ceiling ${shares.ceiling[b]}) and ${this.#totals[role][b]} in all (${totals.floor[b]} to ${totals.ceiling[b]})`;
     };

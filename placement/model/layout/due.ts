@@ -1,5 +1,6 @@
 import type { Assignment } from '../shard/assignment.ts';
 import { isLive, isServing, MODES, type Broker } from '../broker/broker.ts';
+import { hasWorkerLabel } from '../broker/workers.ts';
 import { mayHold } from '../resource/constraints.ts';
 import { replacedAtMs, whyNoNewCopies } from '../broker/eligibility.ts';
 import { resourceKey, splitShard } from '../fields/names.ts';
@@ -27,9 +28,10 @@ export interface DueRow {
   readonly detail: string;
 }
 
+const GETS_SHARDS = 'it may get shards again';
 const AFTER_MODE = {
   maintenance: 'it may lead again',
-  cordon: 'it may get shards again',
+  cordon: GETS_SHARDS,
   damping: 'it may get leaderships back',
 } as const;
 
@@ -141,7 +143,8 @@ export class DueLater {
     const modes = brokers.filter(isServing).flatMap((broker) =>
       MODES.flatMap((mode): Timed[] => {
         const atMs = broker[mode]?.untilMs;
-        const detail = `the ${mode} of ${broker.id} ends, and ${AFTER_MODE[mode]}`;
+        const outcome = hasWorkerLabel(broker.labels) ? GETS_SHARDS : AFTER_MODE[mode];
+        const detail = `the ${mode} of ${broker.id} ends, and ${outcome}`;
         return atMs === undefined
           ? []
           : [{ event: `${mode}_ends`, name: broker.id, atMs, copies: 0, detail }];

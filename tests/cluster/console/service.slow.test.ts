@@ -73,3 +73,22 @@ it("a service's page follows a deploy", async () => {
   await old[1].close();
   await expectText(pages, 'Shards served 4 of 4', /Releases (?!.*v1.*Crashes).*v2 .*2 .*4/);
 });
+
+it('the history and the explanation of a service tell of workers and owners', async () => {
+  const resources = { rooms: { shards: 2 } };
+  const join = (id: string) => joinCluster({ id, endpoints: [cluster.address(0)], resources });
+  const first = await join('r1');
+  onTestFinished(() => first.close());
+  await until('both shards', async () => first.shards().length === 2);
+  const second = await join('r2');
+  onTestFinished(() => second.close());
+  await until('a move', async () => second.shards().length === 1);
+
+  const read = async (...line: string[]) => JSON.parse((await cluster.cli(...line, '-o', 'json')).stdout);
+  const { items } = await read('history');
+  const { place } = await read('shard', 'explain', 'rooms/0');
+  const text = [...items.flatMap(({ detail, because }) => [detail, because]), ...place].join('\n');
+  expect(text).toMatch(/^owner r1 -> r2\n.*the service's shards are spread unevenly; r1 owns 2/m);
+  expect(text).not.toMatch(/\b(broker|lead(er)?s?|led|cop(y|ies))\b/);
+  await expectText([await open(`http://${cluster.address(0)}/#/history`)], 'worker joined r2');
+});

@@ -42,7 +42,7 @@ describe('the adoption of a copy', () => {
     expect(w.rows[0]?.leader).toBe(leader);
     await adopt(w, follower);
     expect(await values(w)).toEqual(['a', 'b']);
-    expect(w.state.history.list().map(worded)).toContainEqual(
+    expect(w.state.history.list().map((row) => worded(row))).toContainEqual(
       expect.objectContaining({ event: 'shard_adopted', brokers: [follower], detail: loss }),
     );
     await append(w, 'd', 'e');

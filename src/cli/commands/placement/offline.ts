@@ -10,11 +10,11 @@ import {
   type WhatIfEvent,
   type Simulation,
 } from '../../../../placement/what-if/index.ts';
-import { objectivePartsOf, type ClusterFile } from '../../../../placement/model/index.ts';
+import { objectivePartsOf, resourceKey, type ClusterFile } from '../../../../placement/model/index.ts';
 import { AdminClient } from '../../../client/admin/admin-client.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { sourceOf } from '../../../platform/encoding/text-file.ts';
-import { MoveCount, worded } from '../../../views/index.ts';
+import { MoveCount, wordingFor } from '../../../views/index.ts';
 import { parseCount } from '../../framework/arguments.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { simulatedTable } from '../history/table.ts';
@@ -108,7 +108,9 @@ async function runSimulate(
       omitZeros: omitsZeros(options.output, options),
     }),
   );
-  const history = recorded?.rows.map(worded);
+  const history = recorded?.rows.map(
+    wordingFor(new Map(file.resources.map((row) => [resourceKey(row), row]))),
+  );
   print(command, environment, {
     data: { ...simulation, ...(history && { history }) },
     text: (wide) => (history ? simulatedTable(history) : simulationText(simulation, events, wide)),

@@ -3,7 +3,7 @@ import { splitShard } from '../../../../placement/model/index.ts';
 import { EvenkeelError, notFound, noResource } from '../../../errors.ts';
 import { inSlices } from '../../../platform/slices.ts';
 import { HISTORY_EVENTS, type HistoryRow, type StateView } from '../../../state/index.ts';
-import { completeFrom, filterHistory, worded, type HistoryFilter } from '../../../views/index.ts';
+import { completeFrom, filterHistory, wordingFor, type HistoryFilter } from '../../../views/index.ts';
 import { mentions } from '../../../views/history-names.ts';
 import { defineRead } from '../method.ts';
 import {
@@ -73,6 +73,7 @@ const list = defineRead({
     const visible = isNamed || !scope.isLimited ? rows : rows.filter((row) => isInScope(row, scope, state));
     checkNames(state, visible, params);
     const fromMs = clock.wallNow() - withinMs;
+    const worded = wordingFor(state.resources);
     const found: HistoryRow[] = [];
     await inSlices(filterHistory(visible, params), clock, (row) => {
       const isInRange = row.id < before && row.id > (after ?? 0) && row.wallMs >= fromMs;

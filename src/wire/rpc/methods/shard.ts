@@ -10,6 +10,7 @@ import {
   tooFewInSync,
   type Assignment,
   type ResourceKind,
+  hasWorkerLabel,
 } from '../../../../placement/model/index.ts';
 import { EvenkeelError, notFound } from '../../../errors.ts';
 import type { AnswerOf } from '../../../node/index.ts';
@@ -19,7 +20,7 @@ import {
   modeLines,
   SHARD_PROBLEMS,
   shardProblem,
-  worded,
+  wordingFor,
   type Conditions,
   type ShardCondition,
   type ShardProblem,
@@ -401,11 +402,12 @@ const explain = defineRead({
     const events = context.node.state.history.list();
     const known = await conditionsNow(context, shard);
     const nowMs = known.observed?.nowMs ?? null;
-    const { brokers } = context.node.state;
+    const { brokers, resources } = context.node.state;
     const holders = (explained.assignment?.replicas ?? []).flatMap((id) => brokers.get(id) ?? []);
+    const ofService = holders.some(({ labels }) => hasWorkerLabel(labels));
     const place = [
       ...explained.place,
-      ...(explained.assignment ? leadershipLines(events, shard, explained.assignment.leader) : []),
+      ...(explained.assignment ? leadershipLines(events, shard, explained.assignment.leader, ofService) : []),
       ...holders.flatMap((row) => modeLines(row, nowMs)),
     ];
     const copyStates = known.observed?.copies?.map(({ shard: _shard, ...copy }) => copy);
@@ -415,7 +417,7 @@ const explain = defineRead({
       condition: known.of(shard),
       offsets: withAge(explained.offsets, nowMs),
       place,
-      history: filterHistory(events, { shard }).slice(-EXPLAINED_EVENTS).map(worded),
+      history: filterHistory(events, { shard }).slice(-EXPLAINED_EVENTS).map(wordingFor(resources)),
     };
   },
 });

@@ -15,7 +15,7 @@ import { STAMP_PATTERN } from '../../../protocol/index.ts';
 import { Replay } from '../../../watch/index.ts';
 import { checkWatchStart } from '../../watch-start.ts';
 import { counterSchema } from '../schemas/common.ts';
-import { worded } from '../../../views/index.ts';
+import { wordingFor } from '../../../views/index.ts';
 import { defineRead, type Subscriber } from '../method.ts';
 
 /** The most rows or changes in one notification. A longer snapshot or revision is sent in parts, one each turn. */
@@ -301,7 +301,8 @@ function partText(state: StateView, set: ChangeSet, from: number, withHistory: b
   const isLast = next >= set.changes.length;
   const changes = set.changes.slice(from, next).map(changeFields);
   if (withHistory && isLast)
-    for (const row of set.history ?? []) changes.push({ kind: 'history', history: worded(row) });
+    for (const history of set.history?.map(wordingFor(state.resources)) ?? [])
+      changes.push({ kind: 'history', history });
   const params = Object.assign(positionAt(state, set.revision), { changes }, isLast ? {} : { more: true });
   if (lastPart === null) queueMicrotask(() => (lastPart = null));
   lastPart = { set, from, withHistory, text: changes.length === 0 ? null : JSON.stringify(params) };

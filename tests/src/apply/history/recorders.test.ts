@@ -15,7 +15,7 @@ function told(script: (h: Harness) => void): string {
   script(h);
   const lines = h.state.history
     .list()
-    .map(worded)
+    .map((row) => worded(row))
     .map(({ event, brokers, resource, shards, detail, because }) =>
       [event, brokers.join(), resource, shards.join(), detail, because].filter(Boolean).join(' | '),
     );

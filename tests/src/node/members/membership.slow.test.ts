@@ -448,7 +448,7 @@ it('the history and the watch feed have elections and changes of members, and no
   for (const by of ['token:ann', 'token:bob']) await change(w, others[0]!, { action: 'remove', id, by });
   await w.advance(500);
   const { leaderId, term } = node.leadership();
-  expect(node.state.history.list().map(worded)).toMatchObject([
+  expect(node.state.history.list().map((row) => worded(row))).toMatchObject([
     { event: 'resource_created' },
     { event: 'leader_elected', by: null, detail: `node ${leaderId}, in term ${term}` },
     { event: 'member_removed', by: 'token:ann', detail: `node ${id}, in term ${term}` },
