@@ -3,7 +3,6 @@ import {
   compareShards,
   stopText,
   findZoneRisks,
-  policyInForce,
   WAITS,
   writeStep,
   type Hold,
@@ -106,11 +105,7 @@ function describe(
     nextDeadlineMs,
     // Measuring the levels reads all rows, so it is done only if the caller reads them.
     get levels() {
-      return (levels ??= withAfterMoves(
-        measure(snapshot),
-        entries,
-        policyInForce(snapshot.policy).loadTolerance !== null,
-      ));
+      return (levels ??= withAfterMoves(measure(snapshot), entries, snapshot));
     },
   };
 }

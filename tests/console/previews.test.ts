@@ -88,7 +88,10 @@ it('a preview and a plan of load show the same load afterwards', () => {
     [180, 20],
     [100, 100],
   ]);
-  expect(planFile(HOT).levels.loadChange).toEqual({ b1: -80, b2: 80 });
+  expect(planFile(HOT).levels).toMatchObject({
+    loadTotal: { b1: 180, b2: 20 },
+    loadAfterMoves: { b1: 100, b2: 100 },
+  });
 });
 
 it('a preview warns of the zone losses that the moves which are due already would raise', () => {

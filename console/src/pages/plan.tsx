@@ -8,7 +8,7 @@ import { mayOperate, session } from '../data/session.ts';
 import { useStore } from '../data/store.ts';
 import { planActions } from '../plan/actions.ts';
 import { MoveCatchUps } from '../plan/catch-ups.tsx';
-import { COMPARED_STREAMS, Comparison, type Sides } from '../plan/comparison.tsx';
+import { COMPARED_STREAMS, Comparison, type Side, type Sides } from '../plan/comparison.tsx';
 import { FindingsCard } from '../plan/findings.tsx';
 import { loadMeasure, sizeMeasure } from '../plan/measures.ts';
 import { costText, headline, MoveList, MovesByReason } from '../plan/moves.tsx';
@@ -135,9 +135,9 @@ function Outlook({ plan }: { readonly plan: Planned }): JSX.Element {
   );
 }
 
-/** Adds the sizes to both sides, and the loads if the plan balances them. */
+/** Adds the sizes to both sides, and the loads if the plan has them. */
 function Measured({ plan, sides }: { readonly plan: Planned; readonly sides: Sides }): JSX.Element {
-  const { bytesTotal = {}, bytesAfterMoves = bytesTotal, loadChange } = plan.levels;
+  const { bytesTotal = {}, bytesAfterMoves = bytesTotal, loadTotal } = plan.levels;
   const tolerance = useQuery(...POLICY).data?.policy.sizeTolerance ?? null;
   const { before, after, more } = sides;
   const sized = {
@@ -145,26 +145,22 @@ function Measured({ plan, sides }: { readonly plan: Planned; readonly sides: Sid
     before: { ...before, size: sizeMeasure(before.brokers, Object.entries(bytesTotal), tolerance) },
     after: { ...after, size: sizeMeasure(after.brokers, Object.entries(bytesAfterMoves), tolerance) },
   };
-  return loadChange ? <WithLoads change={loadChange} sides={sized} /> : <Comparison {...sized} />;
+  return loadTotal ? <WithLoads plan={plan} sides={sized} /> : <Comparison {...sized} />;
 }
 
-function WithLoads({
-  change,
-  sides,
-}: {
-  readonly change: Readonly<Record<string, number>>;
-  readonly sides: Sides;
-}): JSX.Element {
-  const { brokers: now, tolerance = null } = useQuery(...LOADS).data?.load ?? {};
-  const changes = new Map(Object.entries(change));
-  const then = now?.map((row) => ({ ...row, load: row.load + (changes.get(row.broker) ?? 0) }));
-  const { before, after, more } = sides;
-  if (then === undefined) return <Comparison {...sides} />;
+/** The bounds come from another read. They follow from the sum of all loads, which no move changes. */
+function WithLoads({ plan, sides }: { readonly plan: Planned; readonly sides: Sides }): JSX.Element {
+  const { brokers, tolerance = null } = useQuery(...LOADS).data?.load ?? {};
+  const withLoads = (side: Side, loads: Readonly<Record<string, number>> = {}): Side => {
+    const byId = new Map(Object.entries(loads));
+    const rows = brokers?.map((row) => ({ ...row, load: byId.get(row.broker) ?? 0 }));
+    return { ...side, load: loadMeasure(side.brokers, rows, tolerance) };
+  };
   return (
     <Comparison
-      more={more}
-      before={{ ...before, load: loadMeasure(before.brokers, now, tolerance) }}
-      after={{ ...after, load: loadMeasure(after.brokers, then, tolerance) }}
+      more={sides.more}
+      before={withLoads(sides.before, plan.levels.loadTotal)}
+      after={withLoads(sides.after, plan.levels.loadAfterMoves)}
     />
   );
 }

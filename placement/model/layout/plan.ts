@@ -128,8 +128,10 @@ export interface Levels extends Spreads {
   readonly bytesTotal?: Readonly<Record<string, number>>;
   /** `bytesTotal` as it will be once the moves have finished. Only a plan that has moves sets it. */
   readonly bytesAfterMoves?: Readonly<Record<string, number>>;
-  /** The load that each broker gains by the moves, or loses. Only a plan that moves a load under `loadTolerance` sets it. */
-  readonly loadChange?: Readonly<Record<string, number>>;
+  /** The load that each broker leads. Only a plan that has moves and loads sets it, under `loadTolerance`. */
+  readonly loadTotal?: Readonly<Record<string, number>>;
+  /** `loadTotal` as it will be once the moves have finished. */
+  readonly loadAfterMoves?: Readonly<Record<string, number>>;
   /** The counts once the moves have finished. `leaders` has only the resources that move. Only a plan that has moves sets it. */
   readonly afterMoves?: Pick<Levels, 'leaders' | 'leadersTotal' | 'copiesTotal'>;
   /** The spreads among all brokers that are not `down`, `left` or `drained`. */

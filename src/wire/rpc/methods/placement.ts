@@ -288,12 +288,14 @@ const plan = defineRead({
         bytesAfterMoves: bytes
           .exactOptional()
           .describe('`bytesTotal` once the moves have finished, if there are any'),
-        loadChange: z
+        loadTotal: z
           .record(z.string(), z.number())
           .exactOptional()
-          .describe(
-            'the load that each broker gains by the moves, or loses, if any load moves under `loadTolerance`',
-          ),
+          .describe('load by broker, if there are moves and loads, and the policy has a `loadTolerance`'),
+        loadAfterMoves: z
+          .record(z.string(), z.number())
+          .exactOptional()
+          .describe('`loadTotal` once the moves have finished'),
         afterMoves: z
           .object({
             leaders: z
