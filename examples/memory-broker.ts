@@ -1,7 +1,7 @@
 /**
- * A replicated broker that keeps its records in memory. It joins the cluster of `npm start`:
+ * A replicated broker that keeps its records in memory. It joins the cluster of `evenkeel dev`:
  *
- *     node memory-broker.js m1
+ *     node examples/memory-broker.ts m1
  *
  * After a restart it is empty, and copies its shards again from the other brokers.
  */
