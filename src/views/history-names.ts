@@ -34,10 +34,10 @@ export function shardRanges(shards: readonly number[]): { readonly from: number;
 }
 
 /** Whether an event has the text in its name, its subjects, its sentences or its principal, in any letter case. */
-export function mentions(row: HistoryEvent, text: string): boolean {
+export function mentions(row: HistoryEvent, text: string, ofServices: boolean): boolean {
   const { event, resource, shards, brokers, detail, because, by } = row;
   const keys = resource === null ? [] : [resource, ...shards.map((number) => `${resource}/${number}`)];
-  const names = [event, eventText(event), eventText(event, true), OUTCOMES[event] ?? ''];
+  const names = [event, eventText(event, ofServices), OUTCOMES[event] ?? ''];
   const wanted = text.toLowerCase();
   return (
     keys.some((key) => keyHasText(key, text)) ||

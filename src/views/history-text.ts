@@ -1,4 +1,4 @@
-import { isService, type Resource } from '../../placement/model/index.ts';
+import { hasWorkerLabel, isService, type Broker, type Resource } from '../../placement/model/index.ts';
 import type { HistoryEvent, HistoryRow, Phrase } from '../state/index.ts';
 import { durationText } from './duration.ts';
 import { eventText } from './history-names.ts';
@@ -47,7 +47,8 @@ const WORDS_OF_SERVICES: Wordings = {
   emptyIncarnation: (number) => `incarnation ${number}`,
   notStopped: () => 'it has not stopped, and may own shards again',
   move: (...move) => (move[0] === 'leader' ? `owner ${move[1]} -> ${move[2]}` : moveText(...move)),
-  layoutSize: (id, moves) => `layout ${id}: moves ${moves}`,
+  layoutSize: (id, moves, copies) =>
+    `layout ${id}: moves ${moves}${copies === '0' ? '' : `, copies ${copies}`}`,
 };
 
 /** The details of events that store none, and whose names alone would mislead. */
@@ -57,6 +58,11 @@ const PLAIN_DETAILS: Readonly<Partial<Record<HistoryRow['event'], string>>> = {
   drain_finished: 'it has no copies left',
 };
 const PLAIN_DETAILS_OF_SERVICES = { ...PLAIN_DETAILS, drain_finished: 'it has no shards left' };
+
+interface Cluster {
+  readonly brokers: ReadonlyMap<string, Pick<Broker, 'labels'>>;
+  readonly resources: ReadonlyMap<string, Resource>;
+}
 
 type Texts = 'detail' | 'because';
 type Worded<Row> = Omit<Row, Texts> & Pick<HistoryEvent, Texts>;
@@ -74,17 +80,27 @@ export function worded<Row extends Pick<HistoryRow, Texts | 'event'>>(
 }
 
 /**
- * Returns `worded` for the events of a cluster. An event gets the words of services if its resource is one, or, if it
- * has no resource or that is gone, if the cluster has only services.
+ * Returns `worded` for the events of a cluster. An event gets the words of services if its resource is one. An event
+ * without a resource gets them if the cluster has only services.
  */
 export function wordingFor(
-  resources: ReadonlyMap<string, Resource>,
+  cluster: Cluster,
 ): <Row extends Pick<HistoryRow, Texts | 'event' | 'resource'>>(row: Row) => Worded<Row> {
-  const hasOnlyServices = resources.size > 0 && resources.values().every(isService);
+  let ofServices: boolean | undefined;
   return (row) => {
-    const resource = resources.get(row.resource ?? '');
-    return worded(row, resource === undefined ? hasOnlyServices : isService(resource));
+    if (row.resource === null) return worded(row, (ofServices ??= hasOnlyServices(cluster)));
+    const resource = cluster.resources.get(row.resource);
+    return worded(row, resource !== undefined && isService(resource));
   };
+}
+
+/** Whether the cluster has services, and neither other resources nor brokers other than workers. */
+export function hasOnlyServices({ resources, brokers }: Cluster): boolean {
+  return (
+    resources.size > 0 &&
+    resources.values().every(isService) &&
+    brokers.values().every(({ labels }) => hasWorkerLabel(labels))
+  );
 }
 
 /**

@@ -20,7 +20,7 @@ export { completeFrom, filterHistory, type HistoryFilter } from './history.ts';
 export { runningList } from './running-count.ts';
 export { countRules, type RulesRow } from './rules.ts';
 export { sumShardLoad, type LoadedShard, type LoadFigures } from './shard-load.ts';
-export { worded, wordingFor } from './history-text.ts';
+export { hasOnlyServices, worded, wordingFor } from './history-text.ts';
 export { countZoneFigures, rankShares, withShares } from './shares.ts';
 export { STOP_HARMS, stopObstacles } from './stop-cost.ts';
 export { findZoneBreaches, type ZoneBreach } from './zones.ts';

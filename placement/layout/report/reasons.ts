@@ -30,7 +30,7 @@ const MOST_REJECTED = 5;
  */
 export const PLACED: Why = {
   rule: 'resource_share',
-  detail: 'new shards fill each broker up to its share of the resource, then to its share of all shards',
+  detail: 'new shards are placed by the shares of their resource, and then by the shares of all shards',
   rejected: [],
   runnerUp: null,
 };
@@ -61,7 +61,6 @@ const RULES = {
 
 /** The sentences for a service, where they differ. Its shards have owners, and no copies. */
 const RULES_OF_SERVICES: Partial<typeof RULES> = {
-  resource_share: 'new shards fill each worker up to its share of the service',
   in_sync_copy: 'it has no owner',
   draining_last_choice: 'it has no owner, and only draining workers can take it',
   last_choice: 'it has no owner, and only workers that should get no shard can take it',
@@ -383,7 +382,9 @@ function findNearestRivals(
 /** Explains a promotion by its rule alone, which needs no counts of the cluster. */
 export function explainPromotion(pool: BrokerTable, to: number): Why {
   const rule = promotionRule(pool, to);
-  const detail = `${RULES[rule]}; ${pool.id(to)} spreads the leaders best`;
+  const detail = hasWorkerLabel(pool.rows[to]!.labels)
+    ? `${RULES_OF_SERVICES[rule]}; ${pool.id(to)} spreads the shards best`
+    : `${RULES[rule]}; ${pool.id(to)} spreads the leaders best`;
   return { rule, detail, rejected: [], runnerUp: null };
 }
 

@@ -86,9 +86,17 @@ it('the history and the explanation of a service tell of workers and owners', as
 
   const read = async (...line: string[]) => JSON.parse((await cluster.cli(...line, '-o', 'json')).stdout);
   const { items } = await read('history');
-  const { place } = await read('shard', 'explain', 'rooms/0');
-  const text = [...items.flatMap(({ detail, because }) => [detail, because]), ...place].join('\n');
+  const { place, decision } = await read('shard', 'explain', 'rooms/0');
+  const tables = [await cluster.cli('placement', 'plan'), await cluster.cli('placement', 'status')].map(
+    ({ stdout }) => stdout,
+  );
+  const text = [
+    ...items.flatMap(({ detail, because }) => [detail, because]),
+    ...place,
+    decision.detail,
+    ...tables,
+  ].join('\n');
   expect(text).toMatch(/^owner r1 -> r2\n.*the service's shards are spread unevenly; r1 owns 2/m);
-  expect(text).not.toMatch(/\b(broker|lead(er)?s?|led|cop(y|ies))\b/);
+  expect(text).not.toMatch(/\b(broker|lead(er(ship)?)?s?|led|cop(y|ies))\b/);
   await expectText([await open(`http://${cluster.address(0)}/#/history`)], 'worker joined r2');
 });

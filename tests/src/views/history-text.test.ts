@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { worded } from '../../../src/views/index.ts';
+import { worded, wordingFor } from '../../../src/views/index.ts';
 
 it.each([
   [['given', 'a', 'b'], 'a, b'],
@@ -23,4 +23,15 @@ it.each([
 ])('the phrase %j of the history reads "%s"', (phrase, text) => {
   expect(worded({ detail: phrase, because: [] })).toEqual({ detail: text, because: null });
   expect(worded({ detail: [], because: phrase })).toEqual({ detail: '', because: text });
+});
+
+it("a deleted stream's move keeps its words in a cluster that now has only services", () => {
+  const service = { constraints: { brokers: { 'evenkeel/worker/stream:carts': '4' } } };
+  const word = wordingFor({ brokers: new Map(), resources: new Map([['stream:carts', service]]) });
+  const detailOf = (resource) =>
+    word({ resource, detail: ['move', 'leader', 'a', 'b', 'a'], because: [] }).detail;
+  expect(['stream:carts', 'stream:gone'].map(detailOf)).toEqual([
+    'owner a -> b',
+    'leader a -> b, a drops its copy',
+  ]);
 });

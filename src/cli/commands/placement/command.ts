@@ -47,7 +47,8 @@ export function definePlacement(noun: CliCommand, environment: CliEnvironment): 
       const plan = await session.client.call('placement.plan', {
         omitZeros: omitsZeros(session.format, options),
       });
-      const ofServices = await areServices(session, Object.keys(plan.totals.byResource));
+      const concerned = plan.moves.length > 0 ? plan.totals.byResource : plan.levels.leaders;
+      const ofServices = await areServices(session, Object.keys(concerned));
       return { data: plan, text: (wide) => planText(plan, wide, { ofServices }) };
     },
   );

@@ -68,9 +68,9 @@ export function addLayout(noun: CliCommand, environment: CliEnvironment): void {
 }
 
 function statusText(status: Status, withBar: boolean): string {
-  const { layout, pending, movesInFlight, timeLeftMs } = status;
+  const { layout, pending, movesInFlight, timeLeftMs, onlyServices: ofServices = false } = status;
   const { done, total } = workOf(status);
-  const lines = [layout === null ? 'no layout yet: no shard is placed' : layoutText(layout)];
+  const lines = [layout === null ? 'no layout yet: no shard is placed' : layoutText(layout, { ofServices })];
   if (total > 0) lines.push(`${withBar ? `${barText(done, total)} ` : ''}${progressText(status)}`);
   if (done < total) {
     const time =
@@ -81,7 +81,7 @@ function statusText(status: Status, withBar: boolean): string {
   const current = currentLayoutLines(status);
   lines.push(...current);
   if (pending !== null && current.length === 0)
-    lines.push(`next layout in ${durationText(pending.inMs)} (${causesText(pending.because)})`);
+    lines.push(`next layout in ${durationText(pending.inMs)} (${causesText(pending.because, ofServices)})`);
   lines.push(...status.waiting.map(({ reason, count, detail }) => `${count} waiting, ${reason}: ${detail}`));
   for (const { leftMs, ...stop } of status.stops ?? [])
     lines.push(`${leftMs === null ? '' : `for ${durationText(leftMs)} more, `}${stopText(stop)}`);

@@ -14,7 +14,7 @@ import { objectivePartsOf, resourceKey, type ClusterFile } from '../../../../pla
 import { AdminClient } from '../../../client/admin/admin-client.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { sourceOf } from '../../../platform/encoding/text-file.ts';
-import { MoveCount, wordingFor } from '../../../views/index.ts';
+import { hasOnlyServices, MoveCount, wordingFor } from '../../../views/index.ts';
 import { parseCount } from '../../framework/arguments.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { simulatedTable } from '../history/table.ts';
@@ -64,7 +64,11 @@ export function definePlan(command: CliCommand, environment: CliEnvironment): vo
       for (const move of found.moves) count.add(move);
       const objectiveParts = objectivePartsOf(found.layout);
       const data = { ...found, objectiveParts, totals: count.totals(), paused: cluster.policy.paused };
-      print(command, environment, { data, text: (wide) => planText(data, wide, { hasReasons: true }) });
+      const ofServices = hasOnlyServices(byKey(cluster));
+      print(command, environment, {
+        data,
+        text: (wide) => planText(data, wide, { hasReasons: true, ofServices }),
+      });
     });
 }
 
@@ -108,9 +112,7 @@ async function runSimulate(
       omitZeros: omitsZeros(options.output, options),
     }),
   );
-  const history = recorded?.rows.map(
-    wordingFor(new Map(file.resources.map((row) => [resourceKey(row), row]))),
-  );
+  const history = recorded?.rows.map(wordingFor(byKey(file)));
   print(command, environment, {
     data: { ...simulation, ...(history && { history }) },
     text: (wide) => (history ? simulatedTable(history) : simulationText(simulation, events, wide)),
@@ -191,4 +193,11 @@ function phaseText(phase: Phase, event: WhatIfEvent | undefined, wide: boolean):
     `leader moves: ${leaderMoves} (fewest possible: ${phase.minimumLeaderMoves ?? 'unknown'}), copy moves: ${phase.moves.length - leaderMoves}, promotions: ${phase.steps.filter(({ step }) => step === 'promote').length}`,
     `${phase.settled ? 'converged' : 'not converged'} after ${counted(phase.passes, 'pass', 'passes')}, at ${durationText(phase.virtualMs)}`,
   ].join('\n');
+}
+
+function byKey({ brokers, resources }: ClusterFile): Parameters<typeof wordingFor>[0] {
+  return {
+    brokers: new Map(brokers.map((row) => [row.id, row])),
+    resources: new Map(resources.map((row) => [resourceKey(row), row])),
+  };
 }

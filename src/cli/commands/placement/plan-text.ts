@@ -67,13 +67,18 @@ export function currentLayoutLines({ planningForMs, postponed }: NextLayout): st
 }
 
 /** Returns a line with the layout's id, its cause and its size, and below it the price of its copies. */
-export function layoutText(layout: LayoutHeader, name = `layout ${layout.id}`): string {
-  return [headline(layout, name), ...priceLines(layout).map((line) => `  ${line}`)].join('\n');
+export function layoutText(
+  layout: LayoutHeader,
+  { name = `layout ${layout.id}`, ofServices = false } = {},
+): string {
+  return [headline(layout, name, ofServices), ...priceLines(layout).map((line) => `  ${line}`)].join('\n');
 }
 
-function headline(layout: LayoutHeader, name: string): string {
+function headline(layout: LayoutHeader, name: string, ofServices: boolean): string {
   const { because, leaderMoves, copies, minimumLeaderMoves, copiesLowerBound, copyBytes, discarded } = layout;
-  const head = because.length === 0 ? name : `${name} (${causesText(because)})`;
+  const head = because.length === 0 ? name : `${name} (${causesText(because, ofServices)})`;
+  const end = `${loadText(layout)}${discarded ? '; discarded' : ''}`;
+  if (ofServices && copies === 0) return `${head}: ${counted(leaderMoves, 'move')}${end}`;
   if (leaderMoves + copies === 0) return `${head}: no leader moves, no copies${loadText(layout)}`;
   const unproven = layout.minimumLeaderMovesForCopies === undefined ? 'unknown' : 'for these copies';
   const minimum = minimumLeaderMoves ?? unproven;
@@ -81,7 +86,7 @@ function headline(layout: LayoutHeader, name: string): string {
   const bound = copies === 0 ? '' : ` (at least ${copiesLowerBound})`;
   const atLeast = layout.unsizedCopies === undefined ? '' : 'at least ';
   const size = copyBytes === undefined ? '' : `, ${atLeast}${bytesText(copyBytes)}`;
-  return `${head}: ${leaders}, ${counted(copies, 'copy', 'copies')}${bound}${size}${loadText(layout)}${discarded ? '; discarded' : ''}`;
+  return `${head}: ${leaders}, ${counted(copies, 'copy', 'copies')}${bound}${size}${end}`;
 }
 
 function loadText({ load }: LayoutHeader): string {
@@ -159,7 +164,7 @@ export function planText(
   const isPreview = pending !== null && current.length === 0;
   const head = [
     ...(paused ? [WAITS.paused] : []),
-    ...(layout === null ? [] : [layoutText(layout, isPreview ? 'preview' : undefined)]),
+    ...(layout === null ? [] : [layoutText(layout, { ...(isPreview && { name: 'preview' }), ofServices })]),
     ...(isFinished(plan) ? ['this layout is finished: none of its moves is left'] : []),
     ...(isPreview ? [WAITS.settling] : []),
     ...current,
@@ -190,7 +195,7 @@ export function planText(
     steps.length === 0 ? 'the next pass writes nothing' : table(STEP_COLUMNS, steps, hasReasons),
     ...findingsLines(plan),
     ...laterLines(plan.later),
-    ...minimumLines(plan),
+    ...minimumLines(plan, ofServices),
   ];
   return [...head, ...(moves.length === 0 ? [] : ['', tables.join('\n\n'), '']), ...tail].join('\n');
 }
@@ -205,9 +210,9 @@ function isFinished({ layout, pending, moves, steps }: Plan): boolean {
  * Returns the line with the minimum of leader moves. It adds a remark if some have finished, since the
  * layout's count includes those and the minimum does not.
  */
-function minimumLines(plan: Plan): string[] {
+function minimumLines(plan: Plan, ofServices: boolean): string[] {
   const { layout, minimumLeaderMoves: left } = plan;
-  const line = `minimum leader moves: ${left ?? 'unknown'}`;
+  const line = `minimum ${ofServices ? 'moves' : 'leader moves'}: ${left ?? 'unknown'}`;
   const isPartly = left !== null && left < (layout?.leaderMoves ?? 0) && !isFinished(plan);
   return isPartly ? ['the minimum leaves out the moves that have finished', line] : [line];
 }

@@ -27,7 +27,9 @@ export async function withPreview<Answer>(callDryRun: DryRun<Answer>): ReturnTyp
 export function previewLines(preview: PreviewItem): string[] {
   if (preview === undefined) return [];
   const moves =
-    preview.layout === null ? [] : [layoutText({ ...preview.layout, because: [] }, 'the next layout')];
+    preview.layout === null
+      ? []
+      : [layoutText({ ...preview.layout, because: [] }, { name: 'the next layout' })];
   return [...moves, ...findingsLines({ ...preview, waiting: [], unspread: [] })];
 }
 

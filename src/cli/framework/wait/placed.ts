@@ -10,7 +10,8 @@ import { waitingReasons } from './reasons.ts';
 type Status = AdminResult<'placement.status'>;
 
 /** Returns `leaderships 412 of 990, copies 1103 of 2249 (1.5 GiB of 4 GiB)`. */
-export function progressText({ layout, leaderMoves, copies, bytes }: Status): string {
+export function progressText({ layout, leaderMoves, copies, bytes, onlyServices }: Status): string {
+  if (onlyServices) return `moves ${leaderMoves.done} of ${leaderMoves.total}`;
   const atLeast = layout?.unsizedCopies === undefined ? '' : 'at least ';
   const sizes =
     bytes === undefined ? '' : ` (${bytesText(bytes.done)} of ${atLeast}${bytesText(bytes.total)})`;

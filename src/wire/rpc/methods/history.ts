@@ -3,7 +3,13 @@ import { splitShard } from '../../../../placement/model/index.ts';
 import { EvenkeelError, notFound, noResource } from '../../../errors.ts';
 import { inSlices } from '../../../platform/slices.ts';
 import { HISTORY_EVENTS, type HistoryRow, type StateView } from '../../../state/index.ts';
-import { completeFrom, filterHistory, wordingFor, type HistoryFilter } from '../../../views/index.ts';
+import {
+  completeFrom,
+  filterHistory,
+  hasOnlyServices,
+  wordingFor,
+  type HistoryFilter,
+} from '../../../views/index.ts';
 import { mentions } from '../../../views/history-names.ts';
 import { defineRead } from '../method.ts';
 import {
@@ -73,11 +79,12 @@ const list = defineRead({
     const visible = isNamed || !scope.isLimited ? rows : rows.filter((row) => isInScope(row, scope, state));
     checkNames(state, visible, params);
     const fromMs = clock.wallNow() - withinMs;
-    const worded = wordingFor(state.resources);
+    const worded = wordingFor(state);
+    const ofServices = hasOnlyServices(state);
     const found: HistoryRow[] = [];
     await inSlices(filterHistory(visible, params), clock, (row) => {
       const isInRange = row.id < before && row.id > (after ?? 0) && row.wallMs >= fromMs;
-      if (isInRange && (search === undefined || mentions(worded(row), search))) found.push(row);
+      if (isInRange && (search === undefined || mentions(worded(row), search, ofServices))) found.push(row);
     });
     const items = after === undefined ? found.slice(-limit) : found.slice(0, limit);
     const next = found.length > limit ? (items.at(after === undefined ? 0 : -1)?.id ?? null) : null;

@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { deploysNow, dueLater } from '../leader-hint.ts';
+import { hasOnlyServices } from '../../../views/index.ts';
 import { defineRead, defineWrite } from '../method.ts';
 import { deploysSchema } from '../schemas/conditions.ts';
 import { laterSchema, planningSchema, postponedSchema, waitSchema } from '../schemas/plan.ts';
@@ -48,6 +49,10 @@ const status = defineRead({
     postponed: postponedSchema,
     later: laterSchema,
     deploys: deploysSchema.describe('the deploys under way, if there are any'),
+    onlyServices: z
+      .literal(true)
+      .optional()
+      .describe('present if the cluster has only services and their workers'),
     timeLeftMs: counterSchema
       .nullable()
       .describe(
@@ -59,6 +64,7 @@ const status = defineRead({
     ...(await context.askLeader('placement.progress', {})),
     later: await dueLater(context),
     ...(await deploysNow(context)),
+    ...(hasOnlyServices(context.node.state) && { onlyServices: true as const }),
   }),
 });
 

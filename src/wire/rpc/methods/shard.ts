@@ -10,7 +10,7 @@ import {
   tooFewInSync,
   type Assignment,
   type ResourceKind,
-  hasWorkerLabel,
+  isService,
 } from '../../../../placement/model/index.ts';
 import { EvenkeelError, notFound } from '../../../errors.ts';
 import type { AnswerOf } from '../../../node/index.ts';
@@ -404,7 +404,8 @@ const explain = defineRead({
     const nowMs = known.observed?.nowMs ?? null;
     const { brokers, resources } = context.node.state;
     const holders = (explained.assignment?.replicas ?? []).flatMap((id) => brokers.get(id) ?? []);
-    const ofService = holders.some(({ labels }) => hasWorkerLabel(labels));
+    const resource = resources.get(splitShard(shard).resource);
+    const ofService = resource !== undefined && isService(resource);
     const place = [
       ...explained.place,
       ...(explained.assignment ? leadershipLines(events, shard, explained.assignment.leader, ofService) : []),
@@ -417,7 +418,7 @@ const explain = defineRead({
       condition: known.of(shard),
       offsets: withAge(explained.offsets, nowMs),
       place,
-      history: filterHistory(events, { shard }).slice(-EXPLAINED_EVENTS).map(wordingFor(resources)),
+      history: filterHistory(events, { shard }).slice(-EXPLAINED_EVENTS).map(wordingFor(context.node.state)),
     };
   },
 });

@@ -301,7 +301,7 @@ function partText(state: StateView, set: ChangeSet, from: number, withHistory: b
   const isLast = next >= set.changes.length;
   const changes = set.changes.slice(from, next).map(changeFields);
   if (withHistory && isLast)
-    for (const history of set.history?.map(wordingFor(state.resources)) ?? [])
+    for (const history of set.history?.map(wordingFor(state)) ?? [])
       changes.push({ kind: 'history', history });
   const params = Object.assign(positionAt(state, set.revision), { changes }, isLast ? {} : { more: true });
   if (lastPart === null) queueMicrotask(() => (lastPart = null));
