@@ -90,7 +90,7 @@ it('the version comes back from a snapshot, and health shows a hold', async () =
     section: 'versions',
     title: 'An upgrade is not finished',
     level: 'note',
-    view: 'nodes',
+    consoleView: 'nodes',
     command: 'evenkeel cluster version',
     name: 'versions',
     ok: true,
