@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { createServer, type AddressInfo, type Server } from 'node:net';
 import { EvenkeelError } from '../errors.ts';
 import { parseAddress } from '../platform/net/address.ts';
+import { freePort } from '../platform/net/free-port.ts';
 import { describeThrown, fieldOf } from '../platform/thrown.ts';
 
 /**
@@ -26,8 +27,10 @@ export async function findPorts(addresses: Readonly<Record<string, string>>): Pr
   const found: string[] = [];
   try {
     for (const [option, address] of Object.entries(addresses)) {
+      const { host, port } = parseAddress(address)!;
+      const chosen = port === 0 ? address.replace(/\d+$/, `${await freePort(host)}`) : address;
       servers.push(createServer((socket) => socket.destroy()));
-      found.push(await listen(servers.at(-1)!, address, option));
+      found.push(await listen(servers.at(-1)!, chosen, option));
     }
     return found;
   } finally {
@@ -48,16 +51,4 @@ export async function claimProgram(port: number): Promise<void> {
     if (fieldOf(error, 'code') !== 'EADDRINUSE') throw error;
     throw new EvenkeelError('conflict', `another sidecar stands in front of the program on port ${port}`);
   });
-}
-
-export async function isInUse(host: string, port: number): Promise<boolean> {
-  const server = createServer();
-  try {
-    await once(server.listen({ host, port }), 'listening');
-    return false;
-  } catch (error) {
-    return fieldOf(error, 'code') === 'EADDRINUSE';
-  } finally {
-    server.close();
-  }
 }

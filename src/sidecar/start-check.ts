@@ -2,11 +2,11 @@
 import { networkInterfaces } from 'node:os';
 import { EvenkeelError } from '../errors.ts';
 import type { Clock } from '../platform/clock.ts';
+import { isInUse } from '../platform/net/free-port.ts';
 import { sleep, within } from '../platform/waits.ts';
 import { Connection } from './connections.ts';
 import { HOOK_PATHS, PROGRAM_HOST, readHealth, type Answer, type Health } from './contract.ts';
 import { answerOf, describeAnswer, hookRequest } from './hook-call.ts';
-import { isInUse } from './ports.ts';
 
 const ONE_PROCESS =
   'One process must get all hooks and requests: use threads, as in gunicorn --workers 1 --threads 8, and run more sidecars';

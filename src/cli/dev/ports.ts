@@ -1,16 +1,10 @@
-import { randomInt } from 'node:crypto';
-import { createServer } from 'node:net';
 import { EvenkeelError } from '../../errors.ts';
+import { freePort, isInUse } from '../../platform/net/free-port.ts';
 
 const LOOPBACK = '127.0.0.1';
 /** The distance from a node's client port to its peer port. */
 const PEER_OFFSET = 100;
 const MAX_PORT = 65_535;
-/**
- * Free ports are taken below those that systems give to outgoing connections. Otherwise the first node that dials its peers could
- * take the port of one that has yet to listen.
- */
-const FREE_PORTS = { from: 20_000, below: 32_768, tries: 100 };
 
 export interface NodePorts {
   readonly client: number;
@@ -53,32 +47,20 @@ export async function choosePorts(
 export async function checkFree(ports: readonly NodePorts[], advice: string): Promise<void> {
   const taken: number[] = [];
   for (const port of ports.flatMap(({ client, peer }) => [client, peer]))
-    if (!(await isFree(port))) taken.push(port);
+    if (await isInUse(LOOPBACK, port)) taken.push(port);
   if (taken.length > 0) {
     throw new EvenkeelError('address_in_use', `port ${taken.join(', ')} is in use; ${advice}`);
   }
 }
 
 async function freePorts(count: number): Promise<NodePorts[]> {
-  const taken = new Set<number>();
+  const chosen: number[] = [];
   const take = async (): Promise<number> => {
-    for (let tries = 0; tries < FREE_PORTS.tries; tries++) {
-      const port = randomInt(FREE_PORTS.from, FREE_PORTS.below);
-      if (taken.has(port) || !(await isFree(port))) continue;
-      taken.add(port);
-      return port;
-    }
-    throw new EvenkeelError('address_in_use', `found no free port on ${LOOPBACK}; choose one with --port`);
+    const port = await freePort(LOOPBACK, chosen);
+    chosen.push(port);
+    return port;
   };
   const ports: NodePorts[] = [];
   while (ports.length < count) ports.push({ client: await take(), peer: await take() });
   return ports;
-}
-
-function isFree(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const server = createServer();
-    server.once('error', () => resolve(false));
-    server.listen(port, LOOPBACK, () => server.close(() => resolve(true)));
-  });
 }
