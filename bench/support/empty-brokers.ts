@@ -26,7 +26,8 @@ export function stripedCluster(shards: number): {
   const assignments: Placed[] = [];
   while (assignments.length < shards) {
     const [name, size = 1] = [`s${resources.length}`, STREAM_SIZES[resources.length % STREAM_SIZES.length]];
-    resources.push({ name, shards: size, replicationFactor: 3 });
+    // Without a minimum, the cluster would set one for stream after stream while a benchmark measures something else.
+    resources.push({ name, shards: size, replicationFactor: 3, minInSync: 2 });
     for (let n = 0; n < size; n++) {
       const first = assignments.length;
       // The distances between the copies vary, so that a broker shares shards with all brokers of the other zones.
