@@ -28,7 +28,8 @@ export async function findPorts(addresses: Readonly<Record<string, string>>): Pr
   try {
     for (const [option, address] of Object.entries(addresses)) {
       const { host, port } = parseAddress(address)!;
-      const chosen = port === 0 ? address.replace(/\d+$/, `${await freePort(host)}`) : address;
+      const others = found.map((other) => parseAddress(other)!.port);
+      const chosen = port === 0 ? address.replace(/\d+$/, `${await freePort(host, others)}`) : address;
       servers.push(createServer((socket) => socket.destroy()));
       found.push(await listen(servers.at(-1)!, chosen, option));
     }

@@ -2,7 +2,7 @@
 import { networkInterfaces } from 'node:os';
 import { EvenkeelError } from '../errors.ts';
 import type { Clock } from '../platform/clock.ts';
-import { isInUse } from '../platform/net/free-port.ts';
+import { tryListening } from '../platform/net/free-port.ts';
 import { sleep, within } from '../platform/waits.ts';
 import { Connection } from './connections.ts';
 import { HOOK_PATHS, PROGRAM_HOST, readHealth, type Answer, type Health } from './contract.ts';
@@ -60,7 +60,7 @@ async function refuseExposed(port: number): Promise<void> {
   const outer = Object.values(networkInterfaces())
     .flat()
     .find((each) => each?.internal === false && each.family === 'IPv4');
-  if (outer === undefined || !(await isInUse(outer.address, port))) return;
+  if (outer === undefined || (await tryListening(outer.address, port)) !== 'EADDRINUSE') return;
   throw invalid(
     `the program also listens on ${outer.address}:${port}, where anybody could call its hooks: let it listen only on ${PROGRAM_HOST}`,
   );

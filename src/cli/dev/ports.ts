@@ -1,5 +1,5 @@
 import { EvenkeelError } from '../../errors.ts';
-import { freePort, isInUse } from '../../platform/net/free-port.ts';
+import { freePort, tryListening } from '../../platform/net/free-port.ts';
 
 const LOOPBACK = '127.0.0.1';
 /** The distance from a node's client port to its peer port. */
@@ -43,11 +43,11 @@ export async function choosePorts(
   }
 }
 
-/** Rejects with `address_in_use`, naming the ports, if some are in use. */
+/** Rejects with `address_in_use`, naming the ports, if some are in use or not allowed. */
 export async function checkFree(ports: readonly NodePorts[], advice: string): Promise<void> {
   const taken: number[] = [];
   for (const port of ports.flatMap(({ client, peer }) => [client, peer]))
-    if (await isInUse(LOOPBACK, port)) taken.push(port);
+    if ((await tryListening(LOOPBACK, port)) !== null) taken.push(port);
   if (taken.length > 0) {
     throw new EvenkeelError('address_in_use', `port ${taken.join(', ')} is in use; ${advice}`);
   }

@@ -10,6 +10,8 @@ import { fieldOf } from '../thrown.ts';
  */
 const PORTS = { from: 20_000, below: 32_768 };
 const TRIES = 100;
+/** Any other error is about the host, and is left for the server to report. */
+const PORT_ERRORS: readonly unknown[] = ['EADDRINUSE', 'EACCES'];
 
 /**
  * Chooses a port for a server that will listen later.
@@ -20,19 +22,19 @@ const TRIES = 100;
 export async function freePort(host: string, chosen: readonly number[] = []): Promise<number> {
   for (let tries = 0; tries < TRIES; tries++) {
     const port = randomInt(PORTS.from, PORTS.below);
-    if (!chosen.includes(port) && !(await isInUse(host, port))) return port;
+    if (!chosen.includes(port) && !PORT_ERRORS.includes(await tryListening(host, port))) return port;
   }
-  throw new EvenkeelError('address_in_use', `found no free port on ${host}; choose one yourself`);
+  throw new EvenkeelError('address_in_use', `found no free port on ${host}; give a port other than 0`);
 }
 
-/** Any other reason for which a server cannot listen there is left for that server to report. */
-export async function isInUse(host: string, port: number): Promise<boolean> {
+/** Returns the code of the error that a server would get there, such as `EADDRINUSE`, or null if it could listen. */
+export async function tryListening(host: string, port: number): Promise<string | null> {
   const server = createServer();
   try {
     await once(server.listen({ host, port }), 'listening');
-    return false;
+    return null;
   } catch (error) {
-    return fieldOf(error, 'code') === 'EADDRINUSE';
+    return String(fieldOf(error, 'code'));
   } finally {
     server.close();
   }

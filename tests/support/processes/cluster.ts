@@ -10,7 +10,7 @@ export const MAIN = process.env['TEST_MAIN'] ?? join(ROOT, 'dist', 'src', 'main.
 
 /**
  * Below the ports that Linux, macOS and Windows use for outgoing connections. Such a connection could
- * otherwise take the port of a process while it restarts. They are also below those of `evenkeel dev --port 0`.
+ * otherwise take the port of a process while it restarts. They are also below those that `dev` and `sidecar` choose.
  */
 const PORTS = { first: 10_000, count: 9_999 };
 /** Three test files run at a time. Each takes every third port, so none takes what another has chosen. */
