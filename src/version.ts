@@ -5,7 +5,7 @@ import {
 } from '../placement/model/features.ts';
 
 /** The package's version. A test compares it with package.json. */
-export const VERSION = '0.12.0';
+export const VERSION = '0.13.0';
 
 /** The cluster versions that a member can work at, both included. */
 export interface VersionRange {

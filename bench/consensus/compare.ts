@@ -14,8 +14,8 @@ import { startEtcd, startEvenkeel, type Contender, type Line } from '../support/
 import { etcdIsInstalled } from '../support/etcd-group.ts';
 import { figuresOf, median, warmUp, type Figures } from '../support/load.ts';
 
-/** Release 0.11.0. */
-const LAST_RELEASE = '7c415352';
+/** Release 0.12.0. */
+const LAST_RELEASE = '1dbd5105';
 const WATCHERS = 500;
 /** A loss counts if the medians differ by more than this factor, and every round is worse than every round of the commit. */
 const NOISE = 1.1;

@@ -19,6 +19,7 @@ export const FIRST_RELEASES = {
   8: '0.10.0',
   9: '0.11.0',
   10: '0.12.0',
+  11: '0.13.0',
 } as const;
 
 /**
@@ -26,7 +27,7 @@ export const FIRST_RELEASES = {
  * leader raises it before it does anything else. So only code that reads stored data asks for a feature up to
  * the floor.
  */
-export const FLOOR_CLUSTER_VERSION = 9;
+export const FLOOR_CLUSTER_VERSION = 10;
 
 export const NEWEST_CLUSTER_VERSION = Math.max(...Object.keys(FIRST_RELEASES).map(Number));
 
@@ -212,6 +213,11 @@ export const FEATURES = {
   layoutAfterPromotion: {
     since: 10,
     changes: 'every promotion asks for a new layout, whatever its rule',
+  },
+  lostLogs: {
+    since: 11,
+    changes:
+      'a failed copy that may have lost its log leaves the in-sync set when its mark is cleared, if another copy is complete',
   },
 } as const satisfies Record<string, FeatureRow>;
 

@@ -18,7 +18,7 @@ import { Cluster } from './cluster.ts';
 import { LeaderCounts } from './leader-counts.ts';
 import { advanceMove } from './moves.ts';
 import { Pass } from './pass.ts';
-import { askingForLayout, mayLead, promote, vacancies } from './promote.ts';
+import { mayLead, promote, vacancies } from './promote.ts';
 
 /** How many shards are decided together. The Raft leader writes each such slice as one entry. */
 export const FAILOVER_SLICE = 500;
@@ -117,7 +117,7 @@ function promoteEvenly(pass: Pass, open: readonly Vacancy[], leaders: LeaderCoun
   }
   for (const [i, { id: to, why }] of chosen.entries()) {
     const { row } = open[i]!;
-    promote(pass, row, { to, keeps: row.replicas }, askingForLayout(pass, why));
+    promote(pass, row, { to, keeps: row.replicas }, why);
   }
 }
 

@@ -12,7 +12,7 @@ import {
 import { withSharers } from '../service/index.ts';
 import { shardsOf, type Cluster } from './cluster.ts';
 import { byRule, type Pass } from './pass.ts';
-import { askingForLayout, mayLead, place, promote } from './promote.ts';
+import { mayLead, place, promote } from './promote.ts';
 
 /**
  * New streams are placed only up to this part of all shards, and up to this number. They are placed without regard to the
@@ -102,7 +102,7 @@ function takeOwners(
       place(pass, { ...aim, reason: 'new' }, aim.place, PLACED_ALONE);
     if (row === undefined || to === null || resource.durable || !mayLead(pass, row, to)) continue;
     const why = reasons.why({ shard, role: 'leader', from: row.leader, to, reason: 'failover' });
-    promote(pass, row, { to, keeps }, askingForLayout(pass, why));
+    promote(pass, row, { to, keeps }, why);
   }
 }
 

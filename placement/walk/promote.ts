@@ -1,14 +1,12 @@
 import { worksOn } from '../model/broker/workers.ts';
 import {
   hasFailed,
-  hasFeature,
   hasWorkerLabel,
   inSyncOnPromotion,
   needsEligible,
   splitShard,
   successorsOf,
   withFailure,
-  WITHOUT_LAYOUT,
   writeStep,
   type AimRow,
   type Assignment,
@@ -136,11 +134,6 @@ export function mayLead(pass: Pass, row: Assignment, id: string): boolean {
   const { labels } = pass.cluster.brokers.get(id)!;
   if (hasWorkerLabel(labels) && !worksOn(labels, splitShard(row.shard).resource)) return false;
   return row.replicas.includes(id) || (pass.hasCapacity(id) && pass.brokenConstraint(row, id) === null);
-}
-
-/** Returns the explanation of a promotion. Below this cluster version, only one rule asks for the layout that must follow. */
-export function askingForLayout({ cluster }: Pass, why: Why): Why {
-  return hasFeature(cluster.facts, 'layoutAfterPromotion') ? why : { ...why, rule: WITHOUT_LAYOUT };
 }
 
 interface Promotion {

@@ -70,7 +70,7 @@ export function* resourceChanges(
   );
 }
 
-/** Nothing reads `nextMinInSync`, but at version 9 the state must equal that of a node of release 0.11.0. */
+/** Nothing reads `nextMinInSync`, but a stored entry of version 9 must give the state that it gave when it was written. */
 function storedCopies(state: ResourceState, before: Resource, after: Resource): Resource {
   const row = alteredCopies(before, after);
   if (hasFeature(state, 'plainMinimums') || !lacksMinimum(after)) return row;

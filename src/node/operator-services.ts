@@ -257,10 +257,10 @@ export interface BrokerContacts {
 export interface OperatorServices {
   'placement.status': (params: NoParams) => Promise<PlacementStatus>;
   'placement.progress': (params: NoParams) => Promise<PlacementProgress>;
-  /** `levels.leaders` leaves out the counts of zero. A Raft leader of 0.11.0 does that only if it gets `omitZeros`. */
-  'placement.plan': (params: {
-    readonly omitZeros: true;
-  }) => Promise<Plan & Pick<PlacementStatus, 'planningForMs' | 'postponed'> & { readonly revision: number }>;
+  /** `levels.leaders` leaves out the counts of zero. */
+  'placement.plan': (
+    params: NoParams,
+  ) => Promise<Plan & Pick<PlacementStatus, 'planningForMs' | 'postponed'> & { readonly revision: number }>;
   'placement.price': (params: Intent) => Promise<Preview>;
   'cluster.concerns': (params: NoParams) => Promise<Concerns>;
   /** Cluster time, whole ms. */

@@ -13,12 +13,6 @@ it('checks that pass give no finding', () => {
   });
 });
 
-it('a failed check counts also if a node of the last release gives it no level and no title', () => {
-  const { level: _level, title: _title, ...check } = failed('leaders', { shards: 2 });
-  expect(verdictOf([check])).toMatchObject({ level: 'outage', summary: 'why.' });
-  expect(verdictOf([{ ...check, unknown: true }]).level).toBe('unknown');
-});
-
 it('a check that passes with a finding is a note, which yields to any failure', () => {
   const note = asCheck({
     name: 'names',

@@ -26,6 +26,7 @@ export const COMMITS = {
   '0.9.0': '0b2e9721',
   '0.10.0': '85f9a500',
   '0.11.0': '7c415352',
+  '0.12.0': '1dbd5105',
 } as const;
 export type Release = keyof typeof COMMITS;
 /** The folder `unreleased` exists only while the sources write a format that no release has. */

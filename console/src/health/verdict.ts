@@ -52,18 +52,11 @@ export function verdictOf(checks: readonly Check[]): Verdict {
   const firstUnknown = checks.find(({ unknown }) => unknown);
   const findings = checks
     .filter((check) => check.unknown !== true || check === firstUnknown)
-    .flatMap(findingOf)
+    .flatMap((check) => (check.level ? { ...check, level: check.level, link: linkOf(check) } : []))
     .sort((a, b) => LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level));
   const level = findings[0]?.level ?? 'fine';
   const titles = findings.filter((finding) => finding.level === level).map(({ title }) => `${title}.`);
   return { level, findings, summary: titles.join(' ') || 'Every shard is served and has all its copies.' };
-}
-
-/** In a rolling upgrade, the page may be connected to a node that sends no level and no title. Its failures count too. */
-function findingOf(check: Check): Finding[] {
-  const { ok, unknown, severity, summary, name } = check;
-  const level = check.level ?? (ok ? undefined : unknown ? 'unknown' : severity);
-  return level ? [{ title: summary ?? name, ...check, level, link: linkOf(check) }] : [];
 }
 
 /** Returns the link to a check's view, or to the one broker or service that all its findings are about. */

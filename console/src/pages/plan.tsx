@@ -122,12 +122,7 @@ function Outlook({ plan }: { readonly plan: Planned }): JSX.Element {
         <Loaded query={both(both(leaders, copies), brokers)}>
           {([shares, { items }]) => {
             const sides = sidesOf(plan, ...shares, items);
-            if (sides) return <Measured plan={plan} sides={sides} />;
-            return plan.levels.afterMoves ? (
-              <Loading />
-            ) : (
-              <Empty title="The Raft leader's release does not compute the counts afterwards" />
-            );
+            return sides ? <Measured plan={plan} sides={sides} /> : <Loading />;
           }}
         </Loaded>
       )}

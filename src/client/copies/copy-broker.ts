@@ -268,11 +268,7 @@ export class CopyBroker<C extends Copy> {
       return isNewAddress(row, sender, said) ? said : [];
     });
     if (addresses.length === 0) return null;
-    return this.#client.reportAddresses(addresses).catch((error: unknown) => {
-      // Without addresses no copy could follow another.
-      if (!(error instanceof EvenkeelError) || error.code !== 'upgrade_required') throw error;
-      this.#fail(error);
-    });
+    return this.#client.reportAddresses(addresses);
   }
 
   readonly #positionOf: PositionOf = ({ shard, resourceRevision }) => {

@@ -1,4 +1,4 @@
-import { hasFeature, isNewAddress, MAX_COUNTER } from '../../../placement/model/index.ts';
+import { isNewAddress, MAX_COUNTER } from '../../../placement/model/index.ts';
 import type { ReportParams } from '../../node/index.ts';
 import { assignmentWithId, type StateView } from '../../state/index.ts';
 import type { LeaderTerm } from '../leader-term.ts';
@@ -17,7 +17,7 @@ export async function writeAddresses(
   if (!addresses.every(({ shard }) => hasCopy(shard))) await leaderTerm.readBarrier();
   const changed = addresses.flatMap(({ shard, address, opened }) => {
     const isStorable = opened !== undefined && Math.max(opened.lastEpoch, opened.end) <= MAX_COUNTER;
-    const said = { address, ...(isStorable && hasFeature(state, 'lapsedCopies') && { opened }) };
+    const said = { address, ...(isStorable && { opened }) };
     const row = assignmentWithId(state, shard);
     return row && hasCopy(shard) && isNewAddress(row, { broker, incarnation }, said)
       ? [{ shard: row.shard, ...said }]

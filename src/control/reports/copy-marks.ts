@@ -1,4 +1,4 @@
-import { canSpare, failureOf, hasFailed, hasFeature, isServing } from '../../../placement/model/index.ts';
+import { canSpare, failureOf, hasFailed, isServing } from '../../../placement/model/index.ts';
 import type { Command, CommandOf } from '../../command/index.ts';
 import type { HeartbeatParams } from '../../node/index.ts';
 import { unawaited } from '../../platform/unawaited.ts';
@@ -76,8 +76,7 @@ export class CopyMarks {
   }
 
   #markOf(shard: string, { generation, error = '', keepsLog }: Omit<CopyStateMessage, 'shard'>): Mark {
-    const isKept = keepsLog === true && hasFeature(this.#state, 'lapsedCopies');
-    return { shard, generation, error, ...(isKept && { keepsLog }) };
+    return { shard, generation, error, ...(keepsLog === true && { keepsLog }) };
   }
 
   /** The first error is often only that a server has died, and the next says why it does not start. */

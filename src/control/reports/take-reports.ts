@@ -1,4 +1,4 @@
-import { hasFeature, hasOwnPace, splitShard } from '../../../placement/model/index.ts';
+import { hasOwnPace, splitShard } from '../../../placement/model/index.ts';
 import type { ShardResult } from '../../protocol/index.ts';
 import type { Batchable, RowResult } from '../../command/index.ts';
 import { assignmentWithId, type AssignmentRow, type StateView } from '../../state/index.ts';
@@ -109,7 +109,7 @@ function noteShards(leaderTerm: LeaderTerm, state: StateView, params: ReportPara
       ...facts,
       shard: row.shard,
       ...(isAboutHandler && { failing }),
-      ...(lapsed && hasFeature(state, 'lapsedCopies') && { lapsed }),
+      ...(lapsed && { lapsed }),
     };
     if (noteOffsets(leaderTerm, state, shard, row)) noted.affectsPlan = true;
 

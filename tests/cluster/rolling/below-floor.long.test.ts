@@ -7,7 +7,7 @@ import { BROKERS, Rig } from '../../chaos/rig.ts';
 import { MAIN, until } from '../../support/processes/cluster.ts';
 import { earlier, NEWEST, Upgrade } from './upgrade.ts';
 
-const release = earlier('0.10.0');
+const release = earlier('0.11.0');
 const NODES = [0, 1, 2];
 
 test.skipIf(release.isMissing)(
@@ -35,7 +35,7 @@ test.skipIf(release.isMissing)(
     await cluster.startNode(2);
     await cluster.sameHash();
 
-    expect(await upgrade.cli('cluster version hold')).toContain('cluster version 8, on hold');
+    expect(await upgrade.cli('cluster version hold')).toContain('cluster version 9, on hold');
     await upgrade.verify();
     for (const id of BROKERS) await rig.broker(id).kill('SIGTERM');
     for (const node of NODES) await cluster.killNode(node, 'SIGTERM');

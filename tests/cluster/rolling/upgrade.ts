@@ -15,7 +15,7 @@ import { Process, until } from '../../support/processes/cluster.ts';
 
 export const { min: FLOOR, max: NEWEST } = CLUSTER_VERSIONS;
 /** The release whose processes work beside those of this one. */
-export const PREVIOUS: Release = '0.11.0';
+export const PREVIOUS: Release = '0.12.0';
 
 /** Builds an earlier release from git history. Call it outside a test, whose time limit should not include an install and a build. */
 export function earlier(release: Release) {

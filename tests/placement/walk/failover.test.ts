@@ -71,18 +71,12 @@ describe('in a failover', () => {
     expect(failover(snapshotOf(scene), reportsOf(scene)).map(({ step }) => step)).toEqual(steps);
   });
 
-  it.each([
-    [10, 'in_sync_copy'],
-    [9, 'without_layout'],
-  ])(
-    'promotions come in shard order, under the rule that asks version %i for a layout',
-    (clusterVersion, rule) => {
-      const rows = snapshotOf({ others: [2, 1].map((n) => other(n, ['b1', 'b2'])), brokers: { b1: DOWN } });
-      expect(
-        failover({ ...rows, clusterVersion }, NO_REPORTS).map(({ shard, why }) => `${shard} ${why.rule}`),
-      ).toEqual([0, 1, 2].map((n) => `stream:s/${n} ${rule}`));
-    },
-  );
+  it('promotions come in shard order', () => {
+    const rows = snapshotOf({ others: [2, 1].map((n) => other(n, ['b1', 'b2'])), brokers: { b1: DOWN } });
+    expect(failover(rows, NO_REPORTS).map(({ shard, why }) => `${shard} ${why.rule}`)).toEqual(
+      [0, 1, 2].map((n) => `stream:s/${n} in_sync_copy`),
+    );
+  });
 
   it('a shard makes way for a later one that has only one heir', () => {
     for (const only of ['b2', 'b3']) {

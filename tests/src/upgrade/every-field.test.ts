@@ -15,17 +15,20 @@ import { agreed, expectRecords, expectRows, startBrokers, worldOf } from './fixt
 import { parseClusterFile } from '../../../src/cluster-file/index.ts';
 
 // If this fails, use the new field in the scene, and run `npx tsx scripts/make-fixtures.mjs unreleased .`.
-test('the newest scene uses every field and event that release 0.3.0 lacks', () => {
-  const fixture = readFixture<RestoredFixture>(SETS_OF_NEWEST_FORMATS.at(-1)!, 'every-field');
-  const unused = (table: FieldTable, rows: readonly object[]) =>
-    Object.keys(table).filter((key) => (table[key]!.since ?? 0) > 4 && !rows.some((row) => key in row));
+test('some scene uses each field and event that release 0.3.0 lacks', () => {
+  const scenes = SETS_OF_NEWEST_FORMATS.map((set) => readFixture<RestoredFixture>(set, 'every-field'));
+  const unused = (table: FieldTable, rowsOf: (scene: RestoredFixture) => object | readonly object[]) =>
+    Object.keys(table).filter(
+      (key) => (table[key]!.since ?? 0) > 4 && !scenes.flatMap(rowsOf).some((row) => key in row),
+    );
+  const events = new Set<string>(scenes.flatMap(({ history }) => history.map(({ event }) => event)));
   expect([
-    ...unused(policyFields, [fixture.policy]),
-    ...unused(tables.originFields, [fixture.origin]),
-    ...unused(tables.brokerRowFields, fixture.brokers),
-    ...unused(tables.resourceRowFields, fixture.resources),
-    ...unused(tables.assignmentRowFields, fixture.assignments),
-    ...Object.keys(ADDED_EVENTS).filter((name) => !fixture.history.some(({ event }) => event === name)),
+    ...unused(policyFields, ({ policy }) => policy),
+    ...unused(tables.originFields, ({ origin }) => origin),
+    ...unused(tables.brokerRowFields, ({ brokers }) => brokers),
+    ...unused(tables.resourceRowFields, ({ resources }) => resources),
+    ...unused(tables.assignmentRowFields, ({ assignments }) => assignments),
+    ...Object.keys(ADDED_EVENTS).filter((name) => !events.has(name)),
   ]).toEqual([]);
 });
 

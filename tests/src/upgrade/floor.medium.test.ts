@@ -59,7 +59,7 @@ it('a write that runs out of time before the floor may be retried', async () => 
 describe('a hold below the floor', () => {
   const refusal = {
     code: 'upgrade_required',
-    message: expect.stringMatching(/held at version 6.*needs version 9.*delete version-hold.json/),
+    message: expect.stringMatching(/held at version 6.*needs version 10.*delete version-hold.json/),
   };
 
   it('keeps a node from starting, and loses no row', async () => {

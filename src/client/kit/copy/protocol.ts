@@ -61,9 +61,6 @@ export type FollowMessage =
       readonly incarnation: number;
       /** The broker that the follower means to reach. Any other closes the connection. */
       readonly to?: string;
-      /** Without these two, a leader of release 0.10.0 sends neither lists nor the message `acknowledged`. */
-      readonly lists?: true;
-      readonly acknowledged?: true;
       /** The follower understands `alive` and `probe`. It sends `alive` only once the leader has. */
       readonly probes?: true;
     }

@@ -175,8 +175,6 @@ export class CopySink {
       broker: self,
       incarnation,
       to: leader,
-      lists: true,
-      acknowledged: true,
       probes: true,
     });
     for (const [shard, { epoch }] of this.#followed) this.#ask(shard, epoch);

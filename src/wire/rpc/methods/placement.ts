@@ -315,7 +315,7 @@ const plan = defineRead({
   http: { verb: 'GET', path: '/placement/plan' },
   async handler(context, { omitZeros }) {
     await context.admitLarge();
-    const plan = await context.askLeader('placement.plan', { omitZeros: true });
+    const plan = await context.askLeader('placement.plan', {});
     const count = new MoveCount();
     await inSlices(plan.moves, context.clock, (move) => count.add(move));
     return {

@@ -325,15 +325,6 @@ it('an abandoned shard begins empty, also on a broker whose copy cannot be opene
   expect([world.serverOf('h1')!.log, asideOn(world, 'h1').length]).toEqual([[], 1]);
 });
 
-it('a broker stops with the cause if the cluster cannot store the addresses of copies', async () => {
-  const world = await EngineWorld.open(['h1'], { shards: 1, replicationFactor: 1 });
-  const refusal = new EvenkeelError('upgrade_required', 'it needs cluster version 9');
-  const spy = vi.spyOn(BrokerClient.prototype, 'reportAddresses').mockRejectedValue(refusal);
-  onTestFinished(() => spy.mockRestore());
-  await world.call('resource.create', { name: 'other', shards: 1, replicationFactor: 1 });
-  expect(await world.outcome(world.agents.get('h1')!.copies!.stopped)).toBe(refusal);
-});
-
 it('a cluster that is restored from an old backup finds the writes that came later', async () => {
   const world = await EngineWorld.open(THREE);
   const tool = world.process('tool');

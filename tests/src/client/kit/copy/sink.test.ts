@@ -12,8 +12,6 @@ const HELLO = {
   clusterId: 'test',
   broker: 'b1',
   incarnation: 3,
-  lists: true,
-  acknowledged: true,
   probes: true,
 };
 const follow = (end: number, lastEpoch: number, epoch = 5) => ({
