@@ -23,6 +23,8 @@ export interface EngineSite {
   readonly servers: ReadonlyMap<string, Server>;
   /** The addresses of servers that refuse other hosts. */
   readonly closedPorts: ReadonlySet<string>;
+  /** The hosts whose servers get nothing from a leader that they are behind, as during a snapshot that takes long. */
+  readonly starved?: ReadonlySet<string>;
   /** With `false`, a follower that has lost its link needs another `follow`. */
   readonly reconnects: boolean;
   readonly snapshotMs: number;
@@ -198,6 +200,7 @@ export class Server implements Copy {
     this.#silentMs = 0;
     if (this.#hasLostLink && !this.#site.reconnects) return;
     const { log } = this;
+    if (this.#site.starved?.has(this.host) === true && log.length < source.log.length) return;
     const continues =
       source.log[log.length - 1] === log.at(-1) && (log.length > 0 || source.log.length === 0);
     if (this.#linked !== source && !continues) {

@@ -9,6 +9,9 @@ import { SimProcess } from '../world/world.ts';
 import { HostFiles, Server, type EngineSite } from './engine.ts';
 
 export const ENDPOINTS = ['n1:7401'];
+const CATALOG = 'data/catalog.json';
+/** A frame of this size has room for any message but a backlog of records. */
+const SMALL_FRAME_BYTES = 600;
 
 /** A running broker. One that does not lead the shard rejects both calls. */
 export interface Host {
@@ -23,6 +26,13 @@ export interface Layer {
   start(id: string): Promise<Host>;
   /** Empties the disk of a broker that does not run. */
   wipe(id: string): void;
+  /**
+   * Takes a snapshot of a broker's disk. The returned function puts it back, once the broker has ended. With `keepsNotes`, only the
+   * records go back, as after a crash that loses the last writes.
+   */
+  snapshot(id: string): (options: { readonly keepsNotes: boolean }) => void;
+  /** Lets a broker talk to these others, but keeps it from catching up with them. An empty list ends that. */
+  starve(id: string, leaders: readonly string[]): void;
   /** Whether the broker has set a copy aside. */
   keepsAside(id: string): boolean;
 }
@@ -30,6 +40,7 @@ export interface Layer {
 class Kit implements Layer {
   readonly #machines: Machines;
   readonly #keepers = new Set<string>();
+  #starved: { maxFrameBytes: number }[] = [];
 
   constructor(machines: Machines) {
     this.#machines = machines;
@@ -63,6 +74,21 @@ class Kit implements Layer {
     this.#machines.disk(id).wipe();
   }
 
+  snapshot(id: string): ReturnType<Layer['snapshot']> {
+    const old = this.#machines.snapshot(id);
+    return ({ keepsNotes }) => {
+      const notes = this.#machines.snapshot(id).image.files.get(CATALOG)!;
+      if (keepsNotes) old.image.files.set(CATALOG, notes);
+      this.#machines.disk(id).restore(old);
+    };
+  }
+
+  starve(id: string, leaders: readonly string[]): void {
+    for (const link of this.#starved) link.maxFrameBytes = 0;
+    this.#starved = leaders.map((leader) => this.#machines.network.link(leader, id));
+    for (const link of this.#starved) link.maxFrameBytes = SMALL_FRAME_BYTES;
+  }
+
   keepsAside(id: string): boolean {
     return this.#keepers.has(id);
   }
@@ -72,6 +98,7 @@ class Engines implements Layer, EngineSite {
   readonly network: SimNetwork;
   readonly servers = new Map<string, Server>();
   readonly closedPorts = new Set<string>();
+  readonly starved = new Set<string>();
   readonly reconnects = true;
   readonly snapshotMs = 200;
   readonly #machines: Machines;
@@ -105,6 +132,20 @@ class Engines implements Layer, EngineSite {
 
   wipe(id: string): void {
     this.filesOf(id).clear();
+  }
+
+  snapshot(id: string): ReturnType<Layer['snapshot']> {
+    const files = this.filesOf(id);
+    const old = [...files];
+    return ({ keepsNotes }) => {
+      if (!keepsNotes) files.clear();
+      for (const [path, content] of old) if (!keepsNotes || path.endsWith('/log')) files.set(path, content);
+    };
+  }
+
+  starve(id: string, leaders: readonly string[]): void {
+    if (leaders.length > 0) this.starved.add(id);
+    else this.starved.delete(id);
   }
 
   keepsAside(id: string): boolean {

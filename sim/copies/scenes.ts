@@ -101,6 +101,55 @@ const oneAfterAnother: Scene = async (site, random) => {
   if (!isReplacedFirst) await site.powerOn(lost);
 };
 
+/**
+ * One broker is down, and a second one returns too slowly to catch up before the last one dies. If the second one has kept its
+ * disk, two copies are enough. If its disk has gone back, the shards must wait for the last one.
+ */
+const followerGoesBack: Scene = async (site, random) => {
+  const { world, layer } = site;
+  const [first = '', second = '', last = ''] = random.shuffle(site.ids);
+  const goesBack = random.chance(0.75);
+  await site.end(first, 'kill');
+  await world.pause(15_000);
+  const putBack = layer.snapshot(second);
+  await world.pause(40_000);
+  await site.end(second, 'kill');
+  if (goesBack) putBack({ keepsNotes: random.chance(0.3) });
+  await world.pause(random.pick([0, 15_000]));
+  layer.starve(second, [last]);
+  await site.powerOn(second);
+  await world.pause(random.pick([6_000, 20_000]));
+  await site.end(last, 'kill');
+  layer.starve(second, []);
+  await site.powerOn(first);
+  if (goesBack) await world.pause(40_000);
+  else await site.expectServed(SERVED_MS, `${first} has joined ${second}, which has only restarted`);
+  await site.powerOn(last);
+};
+
+/**
+ * Two brokers go down, and the last one loses its newest records in a crash. If its notes show that, the shards must wait for the
+ * second one, whoever returns first. Otherwise only that broker's return can show the loss.
+ */
+const lastCopyGoesBack: Scene = async (site, random) => {
+  const { world, layer } = site;
+  const [first = '', second = '', last = ''] = random.shuffle(site.ids);
+  const keepsNotes = random.chance(0.6);
+  await site.end(first, 'kill');
+  await world.pause(15_000);
+  const putBack = layer.snapshot(last);
+  await world.pause(20_000);
+  await site.end(second, 'kill');
+  await world.pause(random.pick([0, 15_000]));
+  await site.end(last, 'kill');
+  putBack({ keepsNotes });
+  await site.powerOn(last);
+  for (const id of keepsNotes ? [first, second] : [second, first]) {
+    await world.pause(random.pick([10_000, 30_000]));
+    await site.powerOn(id);
+  }
+};
+
 /** The nodes are restored from a backup while the brokers run. No copy may be set aside. */
 const restore: Scene = async (site, random) => {
   const backup = await site.nodes.backup();
@@ -122,4 +171,6 @@ export const SCENES = [
   { name: 'shortFaults', play: shortFaults, brokers: [3, 5] },
   { name: 'oneAfterAnother', play: oneAfterAnother, brokers: [3] },
   { name: 'restore', play: restore, brokers: [3, 4] },
+  { name: 'followerGoesBack', play: followerGoesBack, brokers: [3] },
+  { name: 'lastCopyGoesBack', play: lastCopyGoesBack, brokers: [3] },
 ] as const;

@@ -1281,6 +1281,34 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     ],
   },
   {
+    name: 'short-copy-stays-complete',
+    fault: 'a leader vouches for a follower that has returned without acknowledged records',
+    target: 'server',
+    seeds: 100,
+    only: 'threeCopies',
+    edits: [
+      {
+        file: 'src/client/kit/led-shard.ts',
+        find: "verdict.kind === 'continues' && !hasGoneBack",
+        replace: "verdict.kind === 'continues'",
+      },
+    ],
+  },
+  {
+    name: 'lost-log-leads-on',
+    fault: 'the last copy in sync leads on after it has lost writes, although another copy is eligible',
+    target: 'server',
+    seeds: 100,
+    only: 'threeCopies',
+    edits: [
+      {
+        file: 'src/apply/copies.ts',
+        find: '[...inSync, ...eligible].some(',
+        replace: 'inSync.some(',
+      },
+    ],
+  },
+  {
     name: 'complete-copy-forgotten',
     fault: 'the cluster forgets a copy that left the in-sync set with every acknowledged record',
     target: 'server',

@@ -4,6 +4,7 @@ import {
   canSpare,
   failureOf,
   hasFailed,
+  hasFeature,
   inSyncEvent,
   isNewAddress,
   mayHaveLostLog,
@@ -106,7 +107,23 @@ function clear(state: ClusterState, row: AssignmentRow, broker: string): void {
   if (!hasFailed(row, broker)) return;
   const failedCopies = row.failedCopies?.filter((each) => each.broker !== broker) ?? [];
   const cleared = withCopyFacts(row, { ...row, failedCopies });
+  if (hasFeature(state, 'lostLogs') && mustLeave(state, row, broker)) {
+    const change = withoutCopy(row, broker);
+    state.noteEvent(inSyncEvent(row, change.inSync!));
+    return rewrite(state, cleared, change, { keepsLog: (id) => id !== broker });
+  }
   // A leader's copy may have lost records that only a follower has now. New records must not share their epoch.
   const opensEpoch = row.leader === broker && row.inSync.includes(broker);
   rewrite(state, cleared, opensEpoch ? reopened(row) : {}, { opensEpoch });
+}
+
+/**
+ * Whether a copy in sync works again without its whole log, while another copy has every acknowledged record. That copy may
+ * be down, and the shard then waits for it. A follower stays while a running leader has to compare its log with it.
+ */
+function mustLeave(state: ClusterState, row: AssignmentRow, broker: string): boolean {
+  const { inSync, eligible = [], leader } = row;
+  if (!inSync.includes(broker) || !mayHaveLostLog(row, broker)) return false;
+  if (row.state === 'assigning' && leader !== broker && servingIn(state)(leader)) return false;
+  return [...inSync, ...eligible].some((id) => !mayHaveLostLog(row, id));
 }

@@ -5,8 +5,7 @@ import { isAhead } from '../../../placement/model/shard/newest.ts';
 import type { WatchedAssignment } from '../../protocol/index.ts';
 import type { BrokerLog } from '../replica/log.ts';
 import type { BrokerView } from '../session/broker-view.ts';
-import { asLogPosition } from './comparison.ts';
-import type { Position } from './copy.ts';
+import { asLogPosition, type Position } from './copy.ts';
 import type { CopyDirectory, Entry } from './directory.ts';
 
 const WHY = {

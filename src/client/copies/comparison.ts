@@ -1,26 +1,24 @@
 import { hasFailed } from '../../../placement/model/shard/copy-facts.ts';
 import { isServing } from '../../../placement/model/broker/broker.ts';
-import { isAhead, type LogPosition } from '../../../placement/model/shard/newest.ts';
+import { isAhead } from '../../../placement/model/shard/newest.ts';
 import type { ShardReportMessage, WatchedAssignment } from '../../protocol/index.ts';
 import { givingWay } from '../replica/in-sync-set.ts';
 import type { Leadership } from '../replica/leadership.ts';
-import { Opening } from '../replica/opening.ts';
+import type { Opening } from '../replica/opening.ts';
 import type { BrokerView } from '../session/broker-view.ts';
-import type { Copy, Peer, Position } from './copy.ts';
+import { asLogPosition, type Copy, type Peer, type Position } from './copy.ts';
 import type { Engine } from './engine.ts';
 import { peerOf } from './roles.ts';
 
 /** How long a leader that needs no witness waits for the position of a peer, ms. */
 const PEER_MS = 500;
 
-export function asLogPosition({ epoch, end }: Position): LogPosition {
-  return { lastEpoch: epoch, end };
-}
-
 interface Comparison {
   readonly row: WatchedAssignment;
   readonly view: BrokerView;
   readonly position: Position;
+  /** Notes the witnesses, so that the leadership knows later whether it began without one in sync. */
+  readonly opening: Opening;
   /** How long the copy has been uncompared, ms, or `null` if it is not. */
   readonly uncomparedForMs: number | null;
 }
@@ -28,11 +26,11 @@ interface Comparison {
 /** Compares a copy that is to lead with the other copies in sync, by the rules of the kit (docs/internals/histories.md). */
 export async function compare(
   engine: Engine<Copy>,
-  { row, view, position, uncomparedForMs }: Comparison,
+  { row, view, position, opening, uncomparedForMs }: Comparison,
 ): Promise<'mayLead' | 'isBehind' | 'awaitsWitness'> {
   const isUncompared = uncomparedForMs !== null;
-  const opening = new Opening({ epoch: row.epoch, ...asLogPosition(position) }, isUncompared);
   const others = row.inSync.filter((id) => id !== row.leader);
+  opening.noteOthers(others);
   const peersAmong = (ids: readonly string[]): Peer[] =>
     ids
       .filter((id) => isServing(view.brokers.get(id)) && !hasFailed(row, id))

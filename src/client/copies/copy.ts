@@ -1,4 +1,5 @@
 // What a program tells `manageCopies` about one copy of a shard in its engine.
+import type { LogPosition } from '../../../placement/model/shard/newest.ts';
 
 /**
  * How far a copy has come. It is stored and replicated with the data, and survives a restart. Of two copies, the one with the higher
@@ -10,6 +11,10 @@ export interface Position {
   readonly epoch: number;
   /** Any whole number that each write raises, such as a count of writes or a place in the engine's log. */
   readonly end: number;
+}
+
+export function asLogPosition({ epoch, end }: Position): LogPosition {
+  return { lastEpoch: epoch, end };
 }
 
 /** A shard's present name, such as `stream:orders/3`, or its id, which reaches the same shard after any rename. */

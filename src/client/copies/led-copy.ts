@@ -8,9 +8,11 @@ import type { ShardReportMessage, WatchedAssignment } from '../../protocol/index
 import { GoneFollowers, type Waiter } from '../replica/gone-followers.ts';
 import { InSyncSet } from '../replica/in-sync-set.ts';
 import type { Leadership } from '../replica/leadership.ts';
+import type { Opening } from '../replica/opening.ts';
 import type { Standing } from '../replica/resignation.ts';
 import type { BrokerView } from '../session/broker-view.ts';
-import type { Progress } from './copy.ts';
+import { asLogPosition, type Position, type Progress } from './copy.ts';
+import { FollowerPositions, type Source } from './follower-positions.ts';
 import { JoiningCopies } from './joining-copies.ts';
 
 /** Offsets are counted from 1 here. The in-sync rules take an unknown copy for one at 0, and an engine's offset may be 0 too. */
@@ -24,6 +26,9 @@ interface Options {
   readonly clock: Clock;
   /** The engine's offset once it leads. Earlier leaders may have acknowledged all of it. */
   readonly end: number;
+  /** The position with which the engine began to lead, and its witnesses. */
+  readonly opening: Opening;
+  readonly source: Source | null;
   /** This broker's leadership in the previous epoch, if its engine has led ever since. */
   readonly before: LedCopy | null;
   /** How long a fence waits for work that still runs, ms. */
@@ -56,7 +61,10 @@ export class LedCopy implements Leadership, Waiter {
   readonly #joining = new JoiningCopies();
   readonly #calls = new Set<Call>();
   readonly #set: InSyncSet;
+  readonly #positions: FollowerPositions;
   #acknowledged: number;
+  /** Unlike `#acknowledged`, this offset is one that every complete copy is known to have reached. */
+  #shared: number;
   #engineEnd: number;
   /** How much work has ended, and how much of it the offsets cover. Work that has thrown counts too, since it may have written. */
   readonly #work = { ended: 0, covered: 0 };
@@ -74,6 +82,8 @@ export class LedCopy implements Leadership, Waiter {
     this.#gone = new GoneFollowers(clock);
     this.#engineEnd = options.end;
     this.#acknowledged = end;
+    this.#shared = before === null ? 0 : before.#shared;
+    this.#positions = before === null ? new FollowerPositions(options.source) : before.#positions;
     const earlier = before === null ? undefined : before.#set;
     this.#set = new InSyncSet({ self, row, end, clock, standing, before: earlier });
   }
@@ -178,11 +188,13 @@ export class LedCopy implements Leadership, Waiter {
     const covers = [...this.#calls].filter(
       ({ offset, acknowledge }) => offset === null && acknowledge !== null,
     );
+    const noteOffset = this.#positions.beginMeasure();
     const { end, followers } = await progress(this.isAwaited ? this.#set.required.length - 1 : 0);
     if (this.#isClosed) return false;
     if (end < this.#engineEnd)
       throw new Error(`progress: the offset has gone back from ${this.#engineEnd} to ${end}`);
     const before = this.#set.state.end;
+    noteOffset(end);
     this.#engineEnd = end;
     this.#measuredAt = generation;
     this.#work.covered = ended;
@@ -195,6 +207,26 @@ export class LedCopy implements Leadership, Waiter {
     if (!this.isIdle && this.#set.state.row.inSync.length > 2) this.#gone.watch(this);
     if (this.needsOffsetReports) this.#options.onChange();
     return moved.length > 0 || this.#set.state.end > before;
+  }
+
+  /** Takes the position that the engine has just shown. */
+  noteOwnPosition(position: Position): void {
+    const running = [...this.#calls];
+    const hasEnded = (call: Call): boolean => call.acknowledge !== null || !this.#calls.has(call);
+    this.#positions.sample(position, () => running.every(hasEnded));
+  }
+
+  /** Returns the copies that the cluster takes for complete, and whose offsets do not show that they are. */
+  absentFollowers(): string[] {
+    return [...this.#set.state.copies.keys()].filter((id) => this.#isAbsent(id));
+  }
+
+  /** Takes the position of one of `absentFollowers`, which shows whether that copy or this one has lost writes. */
+  notePosition(copy: string, position: Position): void {
+    if (this.#isClosed || !this.#isAbsent(copy)) return;
+    if (this.#positions.hasGoneBack(copy, position)) this.#distrust(copy);
+    else if (this.#options.opening.isInDoubt(asLogPosition(position)) && this.#set.giveWayTo(copy))
+      this.#options.onChange();
   }
 
   awaitedCopies(): string[] {
@@ -252,18 +284,38 @@ export class LedCopy implements Leadership, Waiter {
     return !this.#hasStoodBy && this.#measuredAt === this.#set.state.row.generation;
   }
 
+  #isAbsent(copy: string): boolean {
+    const known = this.#set.state.copies.get(copy);
+    const keepsUp = known?.isAttached === true && (known.end ?? 0) >= this.#shared;
+    return !keepsUp && this.#set.countsAsComplete(copy);
+  }
+
+  /** Makes the cluster forget a copy that has lost writes, until that copy has caught up. */
+  #distrust(copy: string): void {
+    this.#set.take({ type: 'differs', copy, nowMs: this.#options.clock.now() });
+    this.#options.onChange();
+  }
+
   /** Takes a follower's offset, and returns whether it has changed. */
   #noteFollower(copy: string, followers: Progress['followers']): boolean {
     const { view, clock } = this.#options;
     const storeId = view.brokers.get(copy)?.storeId;
     const offset = typeof storeId === 'string' ? ownValue(followers, storeId) : undefined;
     const before = this.#set.state.copies.get(copy)!;
+    const isCounted = this.#set.countsAsComplete(copy);
+    if (!isCounted) this.#positions.forget(copy);
     if (offset === undefined) {
       if (before.isAttached) this.#gone.lost(copy);
       this.#set.take({ type: 'detached', copy, nowMs: clock.now() });
       return false;
     }
     const end = Math.min(offset + FIRST, this.#set.state.end);
+    // An engine may show 0 for a follower that has connected, and has yet to say where it is.
+    if (isCounted && end < this.#shared && (offset > 0 || before.differs === true)) {
+      this.#distrust(copy);
+      return false;
+    }
+    this.#positions.noteOffset(copy, offset);
     this.#set.take({ type: 'attached', copy, end, nowMs: clock.now() });
     if (end !== before.end || end === this.#set.state.end) this.#gone.heard(copy);
     return end !== before.end;
@@ -306,6 +358,7 @@ export class LedCopy implements Leadership, Waiter {
       this.#joining.limit(this.#candidates(), leader, clock.now()),
     );
     this.#acknowledged = Math.max(this.#acknowledged, safe);
+    this.#shared = Math.max(this.#shared, safe);
     for (const call of this.#calls) {
       if (call.offset === null || call.offset > safe) continue;
       this.#calls.delete(call);

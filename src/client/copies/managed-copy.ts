@@ -1,4 +1,3 @@
-import { hasLapsed } from '../../../placement/model/shard/lapsed.ts';
 import { isAhead, type LogPosition } from '../../../placement/model/shard/newest.ts';
 import { Backoff } from '../../platform/backoff.ts';
 import type { Clock } from '../../platform/clock.ts';
@@ -7,19 +6,27 @@ import type { DiscardMessage, WatchedAssignment } from '../../protocol/index.ts'
 import type { DiscardQuestions } from '../replica/discard-questions.ts';
 import type { Leadership } from '../replica/leadership.ts';
 import type { BrokerLog } from '../replica/log.ts';
+import { Opening } from '../replica/opening.ts';
 import type { Standing } from '../replica/resignation.ts';
 import type { UncomparedCopies } from '../replica/uncompared.ts';
 import type { BrokerClient } from '../session/broker-client.ts';
 import type { CopyStatus } from '../session/copy-states.ts';
 import { errorLineOf } from '../session/unserved-report.ts';
 import { isInDoubt, noteInSync, setAside, type AsideReason } from './before-following.ts';
-import { asLogPosition, BehindLeader, compare } from './comparison.ts';
+import { BehindLeader, compare } from './comparison.ts';
 import { CopyCondition } from './condition.ts';
-import type { Copy, NewCopy, Position } from './copy.ts';
+import { asLogPosition, type Copy, type NewCopy, type Position } from './copy.ts';
 import type { CopyDirectory, Entry } from './directory.ts';
 import { Engine, unlessAborted, type Limits } from './engine.ts';
 import type { Gate } from './gate.ts';
 import { LedCopy } from './led-copy.ts';
+import {
+  askAbsentFollowers,
+  hasLeaderLostWrites,
+  hasUntoldLoss,
+  isAdopted,
+  isCountedOn,
+} from './lost-writes.ts';
 import { DROP, roleOf, rowOf, STAND_BY, type Role } from './roles.ts';
 
 /** How often the engine is asked, ms: whether it lives, for a copy that catches up or a peer that is awaited, and for its size. */
@@ -28,6 +35,8 @@ const EVERY_MS = { check: 1_000, peer: 100, size: 30_000 };
 const NO_NEWS_MS = { firstMs: 1, maxMs: 25 };
 /** The pause before a failed copy is opened again, ms. It starts anew for a copy that has worked for the longest pause. */
 const REOPEN_MS = { firstMs: 250, maxMs: 30_000 };
+/** How long an eligible copy waits for a leader that has lost writes to give way, ms. The leader asks once a second. */
+const GIVE_WAY_MS = 10_000;
 
 /** What the copies of one broker share. */
 export interface CopyHost<C extends Copy> {
@@ -76,12 +85,25 @@ export class ManagedCopy<C extends Copy> {
   #leadership: LedCopy | BehindLeader | null = null;
   /** The leadership of the last epoch, while the engine has led ever since. */
   #ledBefore: LedCopy | null = null;
+  /** The position with which the engine has last begun to lead. */
+  #opening: Opening | undefined;
+  /** The broker that the engine has last followed, unless it has led since. */
+  #followed: string | null = null;
+  /** The followers whose position this leader is waiting for. */
+  readonly #asked = new Set<string>();
   /** The wait of the present step, which is aborted once `isWanted` no longer holds. */
   #wait: { readonly controller: AbortController; readonly isWanted: () => boolean } | null = null;
   /** For an uncompared follower, the position that its leader had. It is compared once it has reached that. */
   #comparedAt: Position | null = null;
   /** `followed` is when a follower last began to follow, was in sync, or changed its position. */
-  readonly #atMs = { opened: 0, reopen: -Infinity, check: 0, size: -Infinity, followed: 0 };
+  readonly #atMs = {
+    opened: 0,
+    reopen: -Infinity,
+    check: 0,
+    size: -Infinity,
+    followed: 0,
+    givesWay: Infinity,
+  };
   /** Whether the engine has shown its position since it last failed or stopped. It may have been filled again before that. */
   #hasPosition = false;
   /** Set for good once no row names the copy. A later row is that of a shard which has begun anew. */
@@ -206,17 +228,10 @@ export class ManagedCopy<C extends Copy> {
     return controller.signal;
   }
 
-  /** Whether the cluster counts on writes that this copy has lost. An operator who adopts the copy accepts that. */
+  /** Whether the cluster counts on writes that this copy has lost. */
   #lacksWrites(): boolean {
     const { client, self } = this.#host;
-    const row = rowOf(client, this.entry);
-    const isCounted =
-      row !== undefined && row.durable !== false && (row.inSync.includes(self) || hasLapsed(row, self));
-    return this.#hasPosition && this.entry.isEmptied && isCounted && !this.#isAdopted(row);
-  }
-
-  #isAdopted(row: WatchedAssignment | undefined): boolean {
-    return row?.adopted === true && row.leader === this.#host.self;
+    return this.#hasPosition && this.entry.isEmptied && isCountedOn(rowOf(client, this.entry), self);
   }
 
   /** The engine stays closed, so that no peer takes its position for proof. */
@@ -227,7 +242,7 @@ export class ManagedCopy<C extends Copy> {
   }
 
   async #open(): Promise<number> {
-    const { clock, directory, limits, open, gate, onOpened } = this.#host;
+    const { self, client, clock, directory, limits, open, gate, onOpened } = this.#host;
     const { shard, slot } = this.entry;
     if (clock.now() < this.#atMs.reopen) return this.#atMs.reopen - clock.now();
     const path = await directory.prepare(this.entry);
@@ -248,9 +263,13 @@ export class ManagedCopy<C extends Copy> {
     this.#engine.check();
     if (gate !== null) await gate.open(shard, this.#engine.copy.address);
     this.#has = STAND_BY.key;
-    const shown = asLogPosition(this.entry.position);
-    const position = asLogPosition(await this.#readPosition(this.#engine));
-    if (isAhead(shown, position)) this.condition.wentBack();
+    const found = await this.#engine.position();
+    // The directory keeps the old position until the cluster knows, so that a restart of the broker does not hide the loss.
+    if (hasUntoldLoss(client, self, this.entry, found)) {
+      this.condition.wentBack();
+      throw new Error(`its position has gone back from ${this.entry.position.end} to ${found.end}`);
+    }
+    const position = asLogPosition(this.#notePosition(found));
     if (this.opened === undefined || isAhead(this.opened, position)) this.opened = position;
     await directory.save();
     this.#atMs.opened = clock.now();
@@ -260,7 +279,10 @@ export class ManagedCopy<C extends Copy> {
   }
 
   async #readPosition(engine: Engine<C>): Promise<Position> {
-    const position = await engine.position();
+    return this.#notePosition(await engine.position());
+  }
+
+  #notePosition(position: Position): Position {
     this.entry.isEmptied = position.end === 0 && (this.entry.isEmptied || this.entry.position.end > 0);
     this.#hasPosition = true;
     if (position.end !== this.entry.position.end) this.#atMs.followed = this.#host.clock.now();
@@ -269,8 +291,11 @@ export class ManagedCopy<C extends Copy> {
 
   /** Asks for the position, which shows that the engine lives. */
   async #check(engine: Engine<C>): Promise<void> {
-    const { clock, uncompared } = this.#host;
+    const { clock, client, uncompared } = this.#host;
     const position = await this.#readPosition(engine);
+    const { led } = this;
+    led?.noteOwnPosition(position);
+    if (led !== null) askAbsentFollowers(engine, led, client.view, this.#asked);
     this.#atMs.check = clock.now() + EVERY_MS.check;
     if (this.#comparedAt !== null && !isAhead(asLogPosition(this.#comparedAt), asLogPosition(position)))
       uncompared.compared(this.entry.shard);
@@ -290,6 +315,7 @@ export class ManagedCopy<C extends Copy> {
   #leaveRole(): void {
     this.#endLeadership();
     this.#has = this.#ledBefore = this.#comparedAt = null;
+    this.#atMs.givesWay = Infinity;
   }
 
   #took({ key }: Role): void {
@@ -324,15 +350,14 @@ export class ManagedCopy<C extends Copy> {
     if (this.#has !== role.key) {
       await this.#standBy(engine);
       if (this.#lacksWrites()) return 0;
-      if (this.#isAdopted(role.row) && this.entry.position.end === 0 && directory.hasAside(this.entry))
+      if (isAdopted(role.row, self) && this.entry.position.end === 0 && directory.hasAside(this.entry))
         return this.#takeBack();
       const { position } = this.entry;
-      const verdict = await compare(engine, {
-        row: role.row,
-        view: client.view,
-        position,
-        uncomparedForMs: uncompared.forMs(shard),
-      });
+      const { row } = role;
+      const uncomparedForMs = uncompared.forMs(shard);
+      const start = { epoch: row.epoch, ...asLogPosition(position) };
+      const opening = (this.#opening = new Opening(start, uncomparedForMs !== null));
+      const verdict = await compare(engine, { row, view: client.view, position, opening, uncomparedForMs });
       if (!isCurrent()) return 0;
       if (verdict === 'isBehind') this.#beginLeadership(new BehindLeader(rowOf(client, this.entry)!));
       if (verdict !== 'mayLead') return EVERY_MS.peer;
@@ -340,6 +365,8 @@ export class ManagedCopy<C extends Copy> {
     this.entry.isEmptied = false;
     await Promise.all([directory.save(), directory.seen.flush()]);
     if (!isCurrent()) return 0;
+    const source = this.#followed === null ? null : { broker: this.#followed, position: this.entry.position };
+    this.#followed = null;
     await engine.lead(role.row.epoch);
     this.#took(role);
     const { end } = await engine.progress(0);
@@ -351,6 +378,8 @@ export class ManagedCopy<C extends Copy> {
         end,
         row: rowOf(client, this.entry)!,
         view: client.view,
+        opening: this.#opening!,
+        source,
         before: this.#ledBefore,
         standing,
         handOverMs,
@@ -396,15 +425,18 @@ export class ManagedCopy<C extends Copy> {
         if (keep === true) return this.#setAside('kept');
         const theirs = signal.aborted ? null : await engine.position(leader).catch(() => null);
         if (theirs === null || signal.aborted) return EVERY_MS.peer;
+        if (hasLeaderLostWrites(self, this.entry, row, client.view)) return this.#keepLostWrites(row);
         if (isInDoubt(self, this.entry, row, theirs, client.view)) return this.#setAside('inDoubt');
       }
       await directory.seen.flush();
       if (signal.aborted) return 0;
       this.#leaveRole();
+      this.#followed = null;
       const follows = await engine.follow(leader, { signal, onProgress: this.condition.begin('copying') });
       this.condition.end();
       if (!follows) return this.#standBy(engine).then(() => 0);
       this.#took(role);
+      this.#followed = leader.broker;
       this.#atMs.followed = clock.now();
       this.condition.works();
       await this.#readPosition(engine);
@@ -413,6 +445,14 @@ export class ManagedCopy<C extends Copy> {
     }
     if (uncompared.has(row.shard)) this.#comparedAt ??= await engine.position(leader).catch(() => null);
     return EVERY_MS.check;
+  }
+
+  /** An eligible copy first waits, since the leader gives way once it has seen that copy's position. */
+  async #keepLostWrites({ eligible }: WatchedAssignment): Promise<number> {
+    const { self, clock } = this.#host;
+    this.#atMs.givesWay = Math.min(this.#atMs.givesWay, clock.now() + GIVE_WAY_MS);
+    const waits = eligible?.includes(self) === true && clock.now() < this.#atMs.givesWay;
+    return waits ? EVERY_MS.peer : this.#setAside('kept');
   }
 
   async #drop(role: Role): Promise<number> {

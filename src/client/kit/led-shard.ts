@@ -11,7 +11,7 @@ import { Followers } from './copy/followers.ts';
 import { Pacer } from './copy/pacer.ts';
 import type { SendToCopy } from './copy/protocol.ts';
 import type { GoneFollowers } from '../replica/gone-followers.ts';
-import { givingWay, InSyncSet } from '../replica/in-sync-set.ts';
+import { completeOthers, givingWay, InSyncSet } from '../replica/in-sync-set.ts';
 import type { Leadership } from '../replica/leadership.ts';
 import { Opening } from '../replica/opening.ts';
 import { ReadRounds, type RoundHost } from './read-rounds.ts';
@@ -53,6 +53,8 @@ interface LedShardOptions extends Pick<Leader, 'log' | 'clock' | 'reads' | 'copy
   readonly uncomparedForMs?: () => number | null;
   /** How far the log is known to have been acknowledged in earlier epochs. */
   readonly acknowledgedBefore?: number;
+  /** Whether the broker's notes say that more records were acknowledged than the log has. */
+  readonly hasLostRecords?: boolean;
   /** Called when `awaitsComparison` has become false, because a copy has shown its log. */
   readonly onCompared?: () => void;
   /** Called when there may be something to report. */
@@ -167,7 +169,10 @@ export class LedShard implements Leadership {
     this.#comparisons = new Comparisons(log, reads, onFailure);
     if (row.state === 'draining') this.#beginFence();
     if (row.state === 'assigning') this.#opening.noteOthers(this.#set.followers);
-    this.#answerWaiters();
+    // Only an unclean stop loses records. Otherwise the note is that of a log which an operator has given up.
+    const hasGoneBack = options.hasLostRecords === true && this.#uncomparedForMs() !== null;
+    if (hasGoneBack && completeOthers(row).length > 0) this.#giveWay();
+    else this.#answerWaiters();
   }
 
   get epoch(): number {
@@ -189,8 +194,8 @@ export class LedShard implements Leadership {
   }
 
   /**
-   * Whether an in-sync copy is ahead of the log that this leader opened with. The leader's disk then went
-   * back in time, and may lack acknowledged records. Such a leader serves nothing, truncates no copy, and
+   * Whether an in-sync copy, or the broker's own note, is ahead of the log that this leader opened with. The leader's disk
+   * then went back in time, and may lack acknowledged records. Such a leader serves nothing, truncates no copy, and
    * reports itself as out of sync.
    */
   get isBehind(): boolean {
@@ -269,7 +274,10 @@ export class LedShard implements Leadership {
    * Whether this leadership continues with the row, so that `update` may take it. It continues through a
    * fence, so that appends under way get their answers.
    */
-  continuesWith({ epoch, state }: WatchedAssignment): boolean {
+  continuesWith(row: WatchedAssignment): boolean {
+    // A leader cannot give way once the other complete copies are gone, so it opens the shard again.
+    if (this.#isBehind && completeOthers(row).length === 0) return false;
+    const { epoch, state } = row;
     return epoch === this.epoch || (state === 'draining' && this.row.state === 'active' && !this.#closed);
   }
 
@@ -493,10 +501,15 @@ export class LedShard implements Leadership {
     this.#set.take({ type: 'sent', copy, nowMs });
     if (this.#refuses(request)) return;
     const isInDoubt = this.#opening.isInDoubt(request);
-    if (verdict.kind === 'parts' && !isInDoubt) {
+    const acknowledged = Math.max(this.#acknowledged, this.#acknowledgedBefore);
+    const hasGoneBack = end < acknowledged && this.#set.countsAsComplete(copy);
+    if (isInDoubt && this.#set.giveWayTo(copy)) {
+      this.#onChange();
+      send({ type: 'refused', shard, epoch });
+    } else if (verdict.kind === 'parts' && !isInDoubt) {
       const { kind: _kind, ...cut } = verdict;
       send({ type: 'truncate', shard, epoch, ...cut });
-    } else if (verdict.kind === 'continues') {
+    } else if (verdict.kind === 'continues' && !hasGoneBack) {
       this.#set.take({ type: 'attached', copy, end, nowMs });
       this.#onChange();
       this.#followers.add(request);
@@ -505,7 +518,7 @@ export class LedShard implements Leadership {
       this.#tellIfCompared(copy, end);
     } else if (this.#set.isReliedOn(copy)) {
       // The cluster could still promote this copy, or take it as a witness. So the row must forget the copy before it
-      // may start again empty.
+      // may start again empty, or catch up on what it has lost.
       this.#set.take({ type: 'differs', copy, nowMs });
       this.#onChange();
       send({ type: 'refused', shard, epoch });
@@ -562,7 +575,10 @@ export class LedShard implements Leadership {
     // The copy is the newer of two in sync, so it may lead even if this one was its only possible witness.
     if (request.uncompared === true)
       request.send({ type: 'compared', shard: this.row.shard, epoch: this.epoch });
-    if (this.#isBehind) return;
+    if (!this.#isBehind) this.#giveWay();
+  }
+
+  #giveWay(): void {
     this.#isBehind = true;
     this.close();
     this.#onChange();

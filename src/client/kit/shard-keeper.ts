@@ -29,7 +29,7 @@ export interface ShardKeeperOptions {
   readonly clock: Clock;
   readonly records: ShardLogs;
   readonly discards: Pick<Discards, 'mustKeep' | 'drop'>;
-  readonly catalog: Pick<Catalog, 'noteAcknowledged' | 'acknowledgedEnd'>;
+  readonly catalog: Pick<Catalog, 'noteAcknowledged' | 'acknowledgedEnd' | 'hasLostRecords'>;
   readonly view: BrokerView;
   /** The map in which the keeper lists the leaderships. */
   readonly led?: Map<string, LedShard>;
@@ -265,6 +265,7 @@ export class ShardKeeper {
         askNodes: this.#options.askNodes,
         uncomparedForMs: () => this.#options.uncompared?.forMs(shard) ?? null,
         acknowledgedBefore: this.#options.catalog.acknowledgedEnd(log),
+        hasLostRecords: this.#options.catalog.hasLostRecords(log),
         onCompared: () => onOpened(shard),
         onChange: () => onChange(shard),
         onFailure,

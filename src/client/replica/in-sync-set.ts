@@ -1,5 +1,5 @@
 import { hasFailed } from '../../../placement/model/shard/copy-facts.ts';
-import { hasLapsed } from '../../../placement/model/shard/lapsed.ts';
+import { hasLapsed, isComplete } from '../../../placement/model/shard/lapsed.ts';
 import type { EvenkeelError } from '../../errors.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { WatchedAssignment } from '../../protocol/index.ts';
@@ -41,13 +41,20 @@ export interface SetReport {
   readonly lapsed: readonly string[];
 }
 
+/** Returns the copies to which a leader that may lack acknowledged records gives way: the others in sync, or else the eligible ones. */
+export function completeOthers({ leader, inSync, eligible = [] }: WatchedAssignment): readonly string[] {
+  const others = inSync.filter((id) => id !== leader);
+  return others.length > 0 ? others : eligible;
+}
+
 /**
- * Returns the report by which a leader gives way to a copy in sync that is ahead of it. It stays lapsed, so that it can be the
+ * Returns the report by which a leader gives way because its log has gone back. It stays lapsed, so that it can be the
  * witness of its successor. It may lack acknowledged records, so it is forgotten where it would become eligible.
  */
-export function givingWay({ leader, inSync, lapsed = [], minInSync = 1 }: WatchedAssignment): SetReport {
-  const others = inSync.filter((id) => id !== leader);
-  return { inSync: others, lapsed: others.length < minInSync ? lapsed : [...lapsed, leader] };
+export function givingWay(row: WatchedAssignment): SetReport {
+  const { leader, lapsed = [], minInSync = 1 } = row;
+  const inSync = completeOthers(row);
+  return { inSync, lapsed: inSync.length < minInSync ? lapsed : [...lapsed, leader] };
 }
 
 /** What only a layer knows about its copies. */
@@ -70,6 +77,8 @@ export class InSyncSet {
   readonly #sharedBefore: number;
   /** The report by which this leader resigns, once it is sent. It may take effect for as long as its generation lasts. */
   #resignation: { readonly generation: number; readonly inSync: readonly string[] } | null = null;
+  /** The eligible copies that have shown records which this leader has lost. */
+  readonly #ahead = new Set<string>();
 
   constructor({ before, ...options }: Options) {
     const { self, row, end, clock } = options;
@@ -139,6 +148,24 @@ export class InSyncSet {
   }
 
   /**
+   * Whether the cluster takes the copy for one with every acknowledged record. A copy that has just left the set may be
+   * eligible before the watch shows that.
+   */
+  countsAsComplete(copy: string): boolean {
+    return this.required.includes(copy) || (this.refusal !== null && isComplete(this.row, copy));
+  }
+
+  /**
+   * Resigns in favour of a copy that has records which this leader has lost, if that copy is eligible. Nothing has been
+   * acknowledged since it left the set, so that loses nothing. Returns whether the copy is eligible.
+   */
+  giveWayTo(copy: string): boolean {
+    if (this.row.eligible?.includes(copy) !== true) return false;
+    this.#ahead.add(copy);
+    return true;
+  }
+
+  /**
    * Returns the copies in sync that lack some of the leader's records, while enough others keep up. If no follower keeps up,
    * the fault is likely one that all share, and the time does not count against the last to return.
    */
@@ -197,7 +224,10 @@ export class InSyncSet {
   /** Notes that a report with this set is about to be sent, and returns its fields. */
   reported(inSync: readonly string[]): SetReport {
     this.take({ type: 'reported', inSync });
-    return { inSync, lapsed: this.row.replicas.filter((id) => !inSync.includes(id) && !this.#differs(id)) };
+    // If the leader gives way to a copy that is ahead, the whole set has its short log, and none of it may become eligible.
+    const givesWay = this.hasResigned && inSync.some((id) => this.#ahead.has(id));
+    const kept = givesWay ? (this.row.lapsed ?? []) : this.row.replicas;
+    return { inSync, lapsed: kept.filter((id) => !inSync.includes(id) && !this.#differs(id)) };
   }
 
   /**
@@ -229,16 +259,17 @@ export class InSyncSet {
   }
 
   #heirs(): readonly string[] {
+    if (this.row.state === 'assigning') return [];
+    const eligible = (this.#isRowNewest && this.row.eligible) || [];
+    if (eligible.some((id) => this.#ahead.has(id))) return eligible.filter((id) => this.#ahead.has(id));
     const standing = this.#options.standing?.();
     if (standing === undefined || (standing.cutOff.size === 0 && !standing.isExiting)) return [];
-    if (this.row.state === 'assigning') return [];
     const { row, copies } = this.#state;
-    const eligible = (this.#isRowNewest && this.row.eligible) || [];
-    const isComplete = (id: string): boolean =>
+    const mayLead = (id: string): boolean =>
       (row.inSync.includes(id) || eligible.includes(id)) && !this.#differs(id) && !hasFailed(this.row, id);
     const keepsUp = (id: string): boolean =>
       copies.get(id)?.isAttached === true && this.lagMs(id) < KEEPS_UP_MS;
-    return listHeirs({ ...this.row, inSync: row.inSync, isComplete, keepsUp }, standing);
+    return listHeirs({ ...this.row, inSync: row.inSync, isComplete: mayLead, keepsUp }, standing);
   }
 
   /** Returns the copies that a fence would wait for in vain, because they cannot reach this leader. */

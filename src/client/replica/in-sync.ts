@@ -33,7 +33,7 @@ export interface CopyState {
   readonly lack: Lack | null;
   /** Since when the copy has been waiting for the leader, or `null` if the leader is waiting for the copy. */
   readonly waitsSinceMs: number | null;
-  /** Set from when the copy has shown a log that it must give up, until it shows one that continues the leader's. */
+  /** Set from when the copy has shown a log on which the cluster must not count, until it is attached again. */
   readonly differs?: true;
 }
 
@@ -93,7 +93,7 @@ export type InSyncEvent =
    * lags until it reconnects.
    */
   | { readonly type: 'forgotten'; readonly copy: string; readonly nowMs: number }
-  /** The copy's log comes from another history, so the copy must leave the in-sync set at once. */
+  /** The copy's log comes from another history, or has lost records, so the copy must leave the in-sync set at once. */
   | { readonly type: 'differs'; readonly copy: string; readonly nowMs: number }
   /** The copy will not take the records that it lacks, so its lag counts as over the limit. */
   | { readonly type: 'refuses'; readonly copy: string; readonly nowMs: number }
@@ -118,7 +118,7 @@ export function openInSync(options: {
   readonly end: number;
   readonly nowMs: number;
   /**
-   * This leader's state in the previous epoch. Only the lags carry over, or repeated failed hand-overs would
+   * This leader's state in the previous epoch. Only the lags and `differs` carry over, or repeated failed hand-overs would
    * keep a blocking copy in sync.
    */
   readonly before?: InSyncState | undefined;
@@ -127,7 +127,7 @@ export function openInSync(options: {
   const lagging = new Map<string, CopyState>();
   for (const [id, copy] of before?.copies ?? []) {
     const { lack } = afterWait(copy, nowMs);
-    lagging.set(id, withLack({ ...UNKNOWN, lack: lack && withGrace(lack, nowMs) }, end, nowMs));
+    lagging.set(id, withLack({ ...unseen(copy), lack: lack && withGrace(lack, nowMs) }, end, nowMs));
   }
   const copies = copiesOf({ self, end, copies: lagging }, row, nowMs);
   return acknowledge({ self, row, end, acknowledged: 0, copies, underWay: null, perhapsAdded: [] });
@@ -159,10 +159,10 @@ export function afterEvent(state: InSyncState, event: InSyncEvent): InSyncState 
     case 'sent':
       return withCopy(state, event, (copy) => copy);
     case 'forgotten':
-      return withCopy(state, event, ({ lack }) => ({
-        ...UNKNOWN,
+      return withCopy(state, event, (copy) => ({
+        ...unseen(copy),
         // The copy counts as lagging even if the log is empty, since a fence waits for it to reconnect.
-        lack: withGrace(lack ?? { sinceMs: event.nowMs, until: state.end }, event.nowMs),
+        lack: withGrace(copy.lack ?? { sinceMs: event.nowMs, until: state.end }, event.nowMs),
       }));
     case 'differs':
       return withCopy(state, event, () => ({
@@ -237,6 +237,11 @@ export function setToReport(
   const kept = row.inSync.filter((id) => id === self || lagMs(state, id, nowMs) <= REPLICA_LAG_MS);
   if (added.length > 0 || kept.length < row.inSync.length) return [...kept, ...added];
   return perhapsAdded.length > 0 ? requiredCopies(state) : null;
+}
+
+/** Forgets a copy's offsets. Neither a restart nor a new epoch mends a log that differs. */
+function unseen({ differs }: CopyState): CopyState {
+  return differs === undefined ? UNKNOWN : { ...UNKNOWN, differs };
 }
 
 function withRow(state: InSyncState, row: InSyncRow, nowMs: number): InSyncState {

@@ -6,14 +6,16 @@ import { Harness } from './harness.ts';
 const ALL = ['b1', 'b2', 'b3'];
 let h: Harness;
 
-beforeEach(() => {
+function form(version) {
   h = new Harness();
-  h.ok({ type: 'raiseVersion', to: NEWEST_CLUSTER_VERSION });
+  h.ok({ type: 'raiseVersion', to: version });
   for (const id of ALL) h.register(id);
   h.create('s', { replicationFactor: 3, minInSync: 2 });
   h.place({ next: decided(ALL) });
   h.confirm('b1');
-});
+}
+
+beforeEach(() => form(NEWEST_CLUSTER_VERSION));
 
 const lists = () => ({ lapsed: h.assignment().lapsed, eligible: h.assignment().eligible });
 const report = (inSync, lapsed = ALL.filter((id) => !inSync.includes(id))) =>
@@ -105,6 +107,47 @@ describe('a copy that leaves the in-sync set', () => {
     report(['b1']);
     expect([...report(['b3']), ...report(['b2'])]).toEqual(['stale', 'accepted']);
     expect(lists()).toEqual({ lapsed: ['b1', 'b3'], eligible: ['b1'] });
+  });
+});
+
+describe('a copy in sync that works again without its whole log', () => {
+  const loseLog = (broker) => {
+    mark(broker, { error: 'died', keepsLog: true });
+    mark(broker, { error: 'died' });
+    mark(broker, { error: null });
+  };
+
+  it('leaves the set for an eligible copy that is down', () => {
+    down('b3');
+    down('b2');
+    loseLog('b1');
+    expect({ inSync: h.assignment().inSync, ...lists() }).toEqual({
+      inSync: [],
+      lapsed: ['b2', 'b3'],
+      eligible: ['b2'],
+    });
+  });
+
+  it('leaves the set for a copy in sync that is down', () => {
+    mark('b3', { error: 'died' });
+    report(['b1', 'b2']);
+    h.ok({ type: 'setLifecycle', broker: 'b1', incarnation: 1, lifecycle: 'down', silentSinceMs: 0 });
+    loseLog('b2');
+    expect([h.assignment().inSync.includes('b2'), lists().lapsed?.includes('b2')]).not.toContain(true);
+  });
+
+  it('leads on if no other copy is complete', () => {
+    report(['b1'], []);
+    loseLog('b1');
+    expect(h.assignment()).toMatchObject({ inSync: ['b1'], state: 'assigning' });
+  });
+
+  it('leads on in a stored entry of cluster version 10', () => {
+    form(10);
+    down('b3');
+    down('b2');
+    loseLog('b1');
+    expect(h.assignment().inSync).toEqual(['b1']);
   });
 });
 

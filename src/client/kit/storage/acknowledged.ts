@@ -31,6 +31,12 @@ export class Acknowledged {
     return isSameLog && log.epochBefore(end) === lastEpoch ? end : 0;
   }
 
+  /** Whether the log ends below an offset up to which it was acknowledged. */
+  isShort(log: ShardLog): boolean {
+    const [, resourceRevision, end = 0] = this.#marks.get(log.shard) ?? [];
+    return resourceRevision === log.resourceRevision && log.end < end;
+  }
+
   /** Returns the marks of these shards. */
   marksOf(shards: ReadonlyMap<string, unknown>): Mark[] {
     return [...this.#marks.values()].filter(([shard]) => shards.has(shard));

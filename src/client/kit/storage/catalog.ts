@@ -82,6 +82,11 @@ export class Catalog {
     return this.#acknowledged.endOf(log);
   }
 
+  /** Whether the log lacks records that were acknowledged in it. */
+  hasLostRecords(log: ShardLog): boolean {
+    return this.#acknowledged.isShort(log);
+  }
+
   /** Call this with every heartbeat that got a response. */
   beat(): void {
     if (this.#unleased.size === 0 || ++this.#beatsSinceUnleased < BEATS_TO_CATCH_UP) return;

@@ -2,7 +2,6 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Server } from '../../../../sim/copies/engine.ts';
 import { SimRandom } from '../../../../sim/world/random.ts';
 import { backupOfDirectory, decodeBackup, restoreDirectory } from '../../../../src/backup/index.ts';
-import { BrokerClient, EvenkeelError } from '../../../../src/client/index.ts';
 import { sleep } from '../../../../src/platform/waits.ts';
 import { scaled } from '../../../support/scale.ts';
 import { EngineWorld } from '../../../support/worlds/engine-world.ts';
