@@ -30,6 +30,13 @@ export interface PlacementSnapshot {
   readonly clusterVersion?: number;
 }
 
+/** A halted release of a service, and the shards that it has had and must not keep. */
+export interface Retrial {
+  readonly resource: string;
+  readonly release: string;
+  readonly tried: readonly string[];
+}
+
 /**
  * What the Raft leader knows beyond the replicated state, mostly from the reports of brokers. Only the Raft
  * leader's memory has these facts.
@@ -102,6 +109,8 @@ export interface Reports {
   readonly cannotLoad?: ReadonlyMap<string, readonly string[]>;
   /** The workers that no other worker has ever reached, and whose shards should therefore leave. Default: none. */
   readonly neverReached?: ReadonlySet<string>;
+  /** The halted releases that are to have one shard, to show whether they work. Default: none. */
+  readonly retrials?: readonly Retrial[];
   /** The shards whose worker cannot save them yet, because it saves others first or its `check` fails. They stay for now. Default: none. */
   readonly savedLater?: ReadonlySet<string>;
   /**

@@ -1,5 +1,5 @@
 // Finds the releases that fail their callers' requests, and decides whose rollout halts for that.
-import { isServing, releaseOf, type Broker, type WorkerTraffic } from '../model/index.ts';
+import { dampingCause, isServing, releaseOf, type Broker, type WorkerTraffic } from '../model/index.ts';
 import { resourcesOf } from './services.ts';
 
 /** A release is judged only after this many requests. */
@@ -27,6 +27,8 @@ interface Release extends ServiceRelease {
    */
   reachable: number;
   unreachable: number;
+  /** Whether one of its workers is damped because the rollout has halted for its requests. */
+  isDamped: boolean;
 }
 
 export interface FailingRelease extends Readonly<Release> {
@@ -38,24 +40,30 @@ export interface FailingRelease extends Readonly<Release> {
   readonly isHalted: boolean;
 }
 
-/** Returns the releases that fail nearly all requests, or most of whose busy workers are unreachable. */
+/**
+ * Returns the releases that fail nearly all requests, or most of whose busy workers are unreachable. A release that has halted
+ * is listed until its requests succeed, because silence shows nothing.
+ */
 export function failingReleases(
   brokers: Iterable<Broker>,
   traffic: readonly WorkerTraffic[],
 ): FailingRelease[] {
-  if (!traffic.some((each) => each.failed > 0 || each.isUnreachable)) return [];
-  const all = sumByRelease(brokers, traffic);
+  const rows = [...brokers];
+  if (!traffic.some((each) => each.failed > 0 || each.isUnreachable) && !rows.some(isDampedByHalt)) return [];
+  const all = sumByRelease(rows, traffic);
   return all.flatMap((own) => {
     const failsRequests = failsNearlyAll(own);
-    if (!failsRequests && !isUnreachable(own)) return [];
-    // A release without requests counts as better only if it is the older release, which has given its shards
-    // away.
-    const doesBetter = (other: Release): boolean =>
-      other.resource === own.resource &&
-      (other.requests > 0 || other.sinceMs < own.sinceMs) &&
-      other.failed <= SHARED * other.requests &&
-      !isUnreachable(other);
-    return { ...own, failsRequests, isHalted: all.some(doesBetter) };
+    if (!failsRequests && !isUnreachable(own) && (!own.isDamped || succeeds(own))) return [];
+    const others = all.filter((other) => other !== own && other.resource === own.resource);
+    const working = others.filter(
+      (other) => other.failed <= SHARED * other.requests && !isUnreachable(other),
+    );
+    // A halt begins beside a release that does better. One without requests counts only if it is the older release, which
+    // has given its shards away.
+    const begins = working.some((other) => other.requests > 0 || other.sinceMs < own.sinceMs);
+    // A fault that all share ends no halt either. But if only the others fail now, the cause was the shard that has gone back.
+    const lasts = own.isDamped && (failsRequests ? others : working).length > 0;
+    return { ...own, failsRequests, isHalted: begins || lasts };
   });
 }
 
@@ -69,6 +77,16 @@ export function newerReleases(brokers: Iterable<Broker>): ServiceRelease[] {
   return all.filter((own) =>
     all.some(({ resource, sinceMs }) => resource === own.resource && sinceMs < own.sinceMs),
   );
+}
+
+/** Whether enough requests have succeeded that the release would not be judged failing, even if the next ones failed. */
+function succeeds({ requests, failed }: Release): boolean {
+  const missing = Math.max(0, LEAST_REQUESTS - requests);
+  return !failsNearlyAll({ requests: requests + missing, failed: failed + missing });
+}
+
+function isDampedByHalt(worker: Broker): boolean {
+  return dampingCause(worker) === 'halt';
 }
 
 function isUnreachable({ reachable, unreachable }: Release): boolean {
@@ -91,9 +109,11 @@ function sumByRelease(brokers: Iterable<Broker>, traffic: readonly WorkerTraffic
         failed: 0,
         reachable: 0,
         unreachable: 0,
+        isDamped: false,
       };
       releases.set(key, sum);
       sum.sinceMs = Math.min(sum.sinceMs, worker.registeredAtMs);
+      sum.isDamped ||= isDampedByHalt(worker);
       if (own === undefined) continue;
       sum.requests += own.requests;
       sum.failed += own.failed;

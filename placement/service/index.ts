@@ -12,6 +12,7 @@ export * from './tiers.ts';
 export * from './trial.ts';
 export { failingMoves, movesOffFailingWorkers } from './moves/failing-handlers.ts';
 export { reliefMoves } from './moves/relief.ts';
+export { retrialMoves } from './moves/retrials.ts';
 export { spareMoves } from './moves/spares.ts';
 export { suspectMoves, watchedUntilMs } from './moves/suspects.ts';
 export { trialMoves } from './moves/trials.ts';

@@ -1,6 +1,12 @@
 // The parts of a pass that need no layout.
 import type { Assignment } from '../model/index.ts';
-import { failingMoves, movesOffFailingWorkers, spareMoves, trialMoves } from '../service/index.ts';
+import {
+  failingMoves,
+  movesOffFailingWorkers,
+  retrialMoves,
+  spareMoves,
+  trialMoves,
+} from '../service/index.ts';
 import { advanceMove } from './moves.ts';
 import type { Pass } from './pass.ts';
 import { mayLead } from './promote.ts';
@@ -22,4 +28,5 @@ export function startUrgentHandOvers(pass: Pass): void {
   handOverAll(pass, failingMoves(pass));
   handOverAll(pass, movesOffFailingWorkers(pass));
   handOverAll(pass, spareMoves(pass));
+  handOverAll(pass, retrialMoves(pass));
 }

@@ -18,7 +18,9 @@ export const DAMPING_REASONS = {
   /** The worker is a spare (`service/spare.ts`): first it is emptied, and then it tries its shard. */
   emptying: 'it makes room to try a parked shard',
   trying: 'it tries a parked shard',
+  /** The worker's release fails its requests. The damping is also the record of that halt. */
   halt: 'the rollout of its release is halted',
+  haltByKeys: 'its release cannot load or save keys',
 } as const;
 
 export type DampingCause = keyof typeof DAMPING_REASONS;

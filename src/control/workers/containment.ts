@@ -65,8 +65,9 @@ export class Containment {
    * Returns the planner's reports about failing workers. A shard counts as a suspect only from its second
    * crash; after one crash it fails over as usual.
    */
-  forPlanner(): Pick<Reports, 'mayLeave' | 'suspects' | 'cannotLoad' | 'neverReached'> {
+  forPlanner(): Pick<Reports, 'mayLeave' | 'suspects' | 'cannotLoad' | 'neverReached' | 'retrials'> {
     const repeated = [...this.#suspects.values()].filter(({ crashes }) => crashes > 1);
+    const retrials = ofKind(this.#incidents, 'retrial');
     const cannotLoad = new Map<string, string[]>();
     for (const { resource, broker } of this.#keyLoadRuling.cannotLoad)
       cannotLoad.set(resource, [...(cannotLoad.get(resource) ?? []), broker]);
@@ -75,6 +76,7 @@ export class Containment {
       suspects: new Map(repeated.map((each) => [each.shard, each])),
       cannotLoad,
       ...(this.#neverReached.length > 0 && { neverReached: new Set(this.#neverReached) }),
+      ...(retrials.length > 0 && { retrials }),
     };
   }
 
@@ -155,6 +157,7 @@ export class Containment {
       neverReached = this.#neverReached,
     } = judgement;
     const hasMoreToMove =
+      ofKind(incidents, 'retrial').some((each) => !this.#incidents.includes(each)) ||
       loads.cannotLoad.length > this.#keyLoadRuling.cannotLoad.length ||
       neverReached.some((id) => !this.#neverReached.includes(id));
     this.#neverReached = neverReached;

@@ -1,5 +1,5 @@
 // The incidents that the judge remembers about the failures of workers. Times are cluster time, ms.
-import type { Suspicion } from '../../../placement/model/index.ts';
+import type { Retrial, Suspicion } from '../../../placement/model/index.ts';
 import type { ServiceRelease } from '../../../placement/service/index.ts';
 import type { CommandOf } from '../../command/index.ts';
 import type { BrokerRow } from '../../state/index.ts';
@@ -29,6 +29,8 @@ interface Kinds {
    * `countedAtMs`.
    */
   halt: ServiceRelease & { countedAtMs: number };
+  /** A halted release has had its present shard, or waited for one, since `sinceMs`. */
+  retrial: Retrial & { sinceMs: number };
 }
 
 export type Incident = { [K in keyof Kinds]: Readonly<{ kind: K } & Kinds[K]> }[keyof Kinds];

@@ -84,7 +84,7 @@ function judgeTick(
   const loads = judgeKeyLoads(facts, ofKind(incidents, 'outdone'), keyLoads);
   const cannotSave = releasesThatCannotSave(stuckSaves, facts.state.brokers);
   const byKeys = { halted: [...loads.halted, ...cannotSave], retried: loads.retried };
-  const rollouts = judgeRollouts(facts, ofKind(incidents, 'halt'), traffic, byKeys);
+  const rollouts = judgeRollouts(facts, incidents, traffic, byKeys);
   const handlers = judgeHandlers(facts, incidents, unserved);
   const trials = judgeTrials(facts, ofKind(incidents, 'idleTrial'));
   const { neverReached, commands } = judgeReach(facts, reach, ofKind(rollouts.incidents, 'halt'));
