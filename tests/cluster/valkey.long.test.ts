@@ -214,6 +214,24 @@ it('acknowledges no write while a follower has its snapshot only in memory', asy
   await until('writes again', async () => (await hosts.call(['SET', 'key', 'newer'])) === 'OK');
 });
 
+it('runs no write of an open connection once too few copies are in sync', async () => {
+  const hosts = await start(['h1', 'h2', 'h3']);
+  await hosts.create('kv', 1);
+  const { leader, copyAddress } = hosts.router.route('kv', 'key')!;
+  const client = hosts.client(hosts.gateOf('key'));
+  onTestFinished(() => client.disconnect());
+  expect(await client.incr('key')).toBe(1);
+  for (const id of ['h1', 'h2', 'h3']) if (id !== leader) await hosts.agent(id).kill('SIGTERM');
+  await until('a refusal', () =>
+    hosts.call(['GET', 'key']).then(
+      () => false,
+      () => true,
+    ),
+  );
+  await expect(client.incr('key')).rejects.toThrow('Connection is closed');
+  expect(await hosts.connect('kv', copyAddress!).get('key')).toBe('1');
+});
+
 it('keeps clients from what could harm a copy, and from the servers of other shards', async () => {
   const hosts = await start(['h1', 'h2']);
   for (const name of ['kv', 'other']) await hosts.create(name, 1, '--replication-factor 2');

@@ -1,4 +1,4 @@
-// Lets stock clients use an engine over TCP. The gate knows no protocol: it passes requests on as they come, and holds each
+// Lets stock clients use an engine over TCP. The gate knows no protocol: it passes requests on while it can acknowledge them, and holds each
 // piece of an answer back until the copies in sync have all that the engine had. docs/internals/gate.md says why that is safe.
 import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
@@ -50,6 +50,7 @@ export class Gate {
   readonly #host: GateHost;
   readonly #servedBy: (shard: string) => LedCopy | null;
   readonly #doors = new Map<string, Door>();
+  readonly #answers = { heldBytes: 0 };
 
   /** @param servedBy - returns the leadership of a shard, if it takes new work at this moment */
   constructor(
@@ -104,8 +105,8 @@ export class Gate {
   #admit(shard: string, { engine, connections }: Door, client: Socket): void {
     client.on('error', () => {});
     const led = this.#servedBy(shard);
-    if (led === null) return void client.destroy();
-    const connection = new GatedConnection(client, engine, led, this.#host, () =>
+    if (led === null || !led.canAcknowledge) return void client.destroy();
+    const connection = new GatedConnection(client, engine, led, this.#host, this.#answers, () =>
       connections.delete(connection),
     );
     connections.add(connection);

@@ -102,6 +102,11 @@ export class LedCopy implements Leadership, Waiter {
     return !this.#isClosed && this.#set.isResigning;
   }
 
+  /** Whether nothing that is known now rules out an answer to new work. */
+  get canAcknowledge(): boolean {
+    return !this.#isClosed && !this.hasResigned && this.#set.refusal === null && this.#options.hasLease();
+  }
+
   get isIdle(): boolean {
     return this.#calls.size === 0;
   }
