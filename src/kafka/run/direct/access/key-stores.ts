@@ -8,6 +8,15 @@ const SHA1_BYTES = 20;
 const WRONG_PASSWORD = 'its password is wrong or missing';
 const DAMAGED = 'it is damaged, or is not JKS, PKCS12 or PEM';
 
+// PKCS12 gives a password to its checksum and its old ciphers as UTF-16, and to PBES2 as UTF-8. The library gives PBES2 one byte
+// for each character, and takes only one password for a store, so the conversion has to happen inside it.
+const { pbe } = forge.pki as unknown as {
+  pbe: { getCipherForPBES2: (oid: string, params: unknown, password: string, ...rest: unknown[]) => unknown };
+};
+const cipherOfBytes = pbe.getCipherForPBES2;
+pbe.getCipherForPBES2 = (oid, params, password, ...rest) =>
+  cipherOfBytes(oid, params, Buffer.from(password).toString('binary'), ...rest);
+
 /** The content of a key store or trust store, in PEM. */
 export interface Store {
   readonly certificates: readonly string[];

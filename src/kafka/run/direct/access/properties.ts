@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer';
 import { invalid } from '../../../words.ts';
 import type { Files } from './files.ts';
 import { parseSettings, type Dialect } from './syntax.ts';
@@ -62,6 +63,17 @@ export class Properties {
     if (QUOTED.test(value ?? '') && !SECRET.test(key))
       throw this.error(key, 'is in quotes, which count as part of the value. Remove them');
     return value;
+  }
+
+  /**
+   * Returns the password of a store or key as `get` does, and then as it reads if the file is UTF-8, which is often the same.
+   * Java's files are ISO 8859-1, but editors save UTF-8, and only the store can tell which was meant.
+   */
+  passwords(key: string): readonly [string | undefined, string | undefined] {
+    const value = this.#values.get(key) ?? '';
+    const bytes = Buffer.from(value, 'latin1');
+    const mayBeUtf8 = value !== '' && bytes.toString('latin1') === value && isUtf8(bytes);
+    return [this.get(key), mayBeUtf8 ? bytes.toString().trim() : this.get(key)];
   }
 
   /**

@@ -35,22 +35,28 @@ export async function readStore(
   const bytes = await bytesAt(properties, key, path);
   if (bytes.includes('-----BEGIN ') || markedEncoding(bytes) !== null)
     return readPem(decodeText(bytes, path));
-  const password = properties.get(`ssl.${kind}.password`);
-  const keyPassword = kind === 'keystore' ? (properties.get('ssl.key.password') ?? password ?? '') : null;
   const { readKeyStore, StoreProblem } = await import('./key-stores.ts');
-  try {
-    return readKeyStore(bytes, password, keyPassword);
-  } catch (error) {
-    if (!(error instanceof StoreProblem)) throw error;
-    const hasTwoPasswords = keyPassword !== null && keyPassword !== password;
-    const note = hasTwoPasswords
-      ? ". If it is PKCS12 and its key has a password of its own, only Kafka's tools can read it: add --via tools"
-      : '';
-    throw properties.error(
-      key,
-      `cannot be read with ssl.${kind}.password: ${error.message}${properties.quotesNote(`ssl.${kind}.password`)}${note}`,
-    );
+  const passwords = properties.passwords(`ssl.${kind}.password`);
+  const keyPasswords = passwords.map((password, at) =>
+    kind === 'keystore' ? (properties.passwords('ssl.key.password')[at] ?? password ?? '') : null,
+  );
+  let problem = '';
+  for (const [at, keyPassword] of keyPasswords.entries()) {
+    try {
+      return readKeyStore(bytes, passwords[at], keyPassword);
+    } catch (error) {
+      if (!(error instanceof StoreProblem)) throw error;
+      problem = error.message;
+    }
   }
+  const hasTwoPasswords = keyPasswords[0] !== null && keyPasswords[0] !== passwords[0];
+  const note = hasTwoPasswords
+    ? ". If it is PKCS12 and its key has a password of its own, only Kafka's tools can read it: add --via tools"
+    : '';
+  throw properties.error(
+    key,
+    `cannot be read with ssl.${kind}.password: ${problem}${properties.quotesNote(`ssl.${kind}.password`)}${note}`,
+  );
 }
 
 /** A properties file joins its lines, so the PEM in it may have spaces, `\n` or nothing in place of line ends. */

@@ -1,3 +1,4 @@
+import { createPrivateKey } from 'node:crypto';
 import { createSecureContext, type ConnectionOptions, type SecureContextOptions } from 'node:tls';
 import type { Store } from './key-stores.ts';
 import type { Properties } from './properties.ts';
@@ -33,7 +34,7 @@ export async function tlsOf(properties: Properties): Promise<Tls> {
   const own = identity && {
     key: identity.key,
     cert: identity.chain.join(''),
-    passphrase: properties.get('ssl.key.password') ?? '',
+    passphrase: passphraseOf(identity.key, properties),
   };
   const checks = checksOf(properties);
   try {
@@ -65,6 +66,16 @@ export async function trustOf(
   if (!store?.certificates.length) throw properties.error(key, 'has no certificate');
   // Java trusts each certificate of the store, also one that is not a root.
   return { ca: [...store.certificates], allowPartialTrustChain: true };
+}
+
+function passphraseOf(key: string, properties: Properties): string {
+  const [passphrase = '', asUtf8 = ''] = properties.passwords('ssl.key.password');
+  try {
+    createPrivateKey({ key, passphrase });
+    return passphrase;
+  } catch {
+    return asUtf8;
+  }
 }
 
 function checksOf(properties: Properties): ConnectionOptions {

@@ -35,6 +35,22 @@ convert() {
 convert ec -deststoretype JKS -destkeystore ec.jks -destkeypass key-secret
 convert ec -deststoretype PKCS12 -destkeystore ec.p12
 convert rsa -deststoretype PKCS12 -destkeystore rsa-java8.p12 $old
+
+# The password of these is not ASCII. Its last byte in UTF-8 is a space in ISO 8859-1.
+export LC_ALL=C.UTF-8
+accents=secret-Schlüssel-voilà
+pack() { openssl pkcs12 -export -passout "pass:$accents" "$@"; }
+own='-inkey ec.key -in ec.pem -certfile issuer.pem'
+pack $own -out accents.p12
+pack $own -legacy -out accents-legacy.p12
+pack $own -certpbe PBE-SHA1-3DES -out accents-mixed.p12
+pack -nokeys -in ca.pem -out accents-trust.p12
+openssl pkcs12 -export $own -passout pass:secret-ключ-🔑 -out cyrillic.p12
+openssl pkcs8 -topk8 -in ec.key -passout "pass:$accents" | cat - ec.pem issuer.pem >accents.pem
+keytool -importcert -noprompt -file ca.pem -storetype JKS -keystore accents-trust.jks -storepass "$accents" 2>/dev/null
+keytool -importkeystore -srckeystore ec.p12 -srcstorepass store-secret -srcalias client -deststoretype JKS \
+  -destkeystore accents.jks -deststorepass "$accents" -destkeypass "$accents" 2>/dev/null
+
 rm both.p12 curve.pem ca.key other-ca.key issuer.key rsa.key rsa.pem
 for type in jks:JKS p12:PKCS12; do
   for name in ec rsa-java8; do
