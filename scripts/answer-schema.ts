@@ -59,6 +59,7 @@ const kafkaCost = z.object({
   copies: count,
   bytes: count.nullable(),
 });
+const kafkaFullest = z.object({ broker: count, bytes: z.number() });
 const kafkaCopies = kafkaCost.pick({ copies: true, bytes: true });
 
 /** The commands whose fields are not those of the method with their name. Some have several forms. */
@@ -141,6 +142,10 @@ const OWN_FIELDS: Readonly<Record<string, readonly z.ZodObject[]>> = {
       partitions: count,
       before: kafkaFigures,
       after: kafkaFigures,
+      fullest: z
+        .object({ before: kafkaFullest, after: kafkaFullest })
+        .nullable()
+        .describe('the broker with the most bytes; `null` without sizes'),
       brokers: z.array(kafkaRow),
       changes: kafkaCost,
       lowerBound: kafkaCost.pick({ leaderChanges: true, copies: true }),

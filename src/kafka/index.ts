@@ -3,7 +3,7 @@ export { type BrokerOptions } from './brokers.ts';
 export { cordonedAmong } from './input/broker-configs.ts';
 export { readBrokers } from './input/brokers.ts';
 export { readLoads } from './input/loads.ts';
-export { readLogDirs } from './input/log-dirs.ts';
+export { readLogDirs, withCordons } from './input/log-dirs.ts';
 export { readTopics } from './input/topics.ts';
 export type { RackViolation } from './levels.ts';
 export {

@@ -1,3 +1,4 @@
+import { posix } from 'node:path';
 import { ascending } from '../model.ts';
 
 /** Settings by name. A value is `null` if Kafka hides it, or if it is not set and has no default. */
@@ -32,6 +33,14 @@ export function cordonsOf(configs: Configs): string[] {
   return pathsOf(configs.get('cordoned.log.dirs'));
 }
 
+/** Whether a broker with these settings has cordoned the directory. Kafka lists a directory by its absolute path. */
+export function isCordoned(configs: Configs, directory: string): boolean {
+  const [path = ''] = pathsOf(directory);
+  return cordonsOf(configs).some(
+    (cordon) => cordon === '*' || cordon === path || path.endsWith(`/${cordon}`),
+  );
+}
+
 /**
  * Returns the brokers whose log directories are all cordoned. Kafka puts a new replica into any other directory of a broker.
  * @param paths The log directories of each broker, for settings that do not show them.
@@ -42,16 +51,18 @@ export function cordonedAmong(
 ): number[] {
   return ascending(brokers.keys()).filter((id) => {
     const configs = brokers.get(id)!;
-    const cordons = cordonsOf(configs);
     const stated = pathsOf(configs.get('log.dirs') ?? configs.get('log.dir'));
     const all = stated.length > 0 ? stated : pathsOf(paths?.get(id)?.join());
-    return cordons.includes('*') || (all.length > 0 && all.every((path) => cordons.includes(path)));
+    return (
+      cordonsOf(configs).includes('*') || (all.length > 0 && all.every((path) => isCordoned(configs, path)))
+    );
   });
 }
 
 function pathsOf(list: string | null | undefined): string[] {
   return (list ?? '')
     .split(',')
-    .map((path) => path.trim().replace(/(?<=.)\/+$/, ''))
-    .filter((path) => path !== '');
+    .map((path) => path.trim())
+    .filter((path) => path !== '')
+    .map((path) => posix.normalize(path).replace(/(?<=.)\/$/, ''));
 }

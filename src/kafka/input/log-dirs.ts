@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import type { Note, Sizes } from '../model.ts';
 import { noteOn } from '../words.ts';
+import { isCordoned, type BrokerConfigs } from './broker-configs.ts';
 import { Paste } from './paste.ts';
 
 const replica = z.object({ partition: z.string(), size: z.number(), isFuture: z.boolean().optional() });
@@ -9,6 +10,7 @@ const logDir = z.object({
   error: z.string().nullish(),
   totalBytes: z.number().nullish(),
   usableBytes: z.number().nullish(),
+  isCordoned: z.boolean().nullish(),
   partitions: z.array(replica),
 });
 const DOCUMENT = z.object({
@@ -27,14 +29,18 @@ const REMOTE = /^(?!file:)[a-z][a-z\d+.-]+:\/\//i;
  */
 const SAME_VOLUME = 0.001;
 
-/** The size and the free space of a broker's volumes together. */
+/** The size and the free space of the volumes together on which a broker puts new replicas. */
 export interface Disk {
   readonly totalBytes: number;
   readonly usableBytes: number;
+  /** The partitions in the broker's cordoned directories, if it has any. */
+  readonly inCordon?: ReadonlySet<string>;
 }
 
 /** What the log directories of the brokers hold. */
 export interface LogDirs {
+  /** What the brokers have said. */
+  readonly rows: readonly BrokerLogDirs[];
   /**
    * The size of each partition. It is that of the largest replica, since a new copy must catch up with that
    * one.
@@ -44,10 +50,12 @@ export interface LogDirs {
   readonly replicas: ReadonlyMap<number, Sizes>;
   /** The paths of each broker's directories. */
   readonly paths: ReadonlyMap<number, readonly string[]>;
-  /** The disk of each broker that tells the space of all its working directories. */
+  /** The disk of each broker that tells the space of all its working directories that are not cordoned. */
   readonly disks: ReadonlyMap<number, Disk>;
   /** The brokers with a directory that reports an error. */
   readonly failed: ReadonlySet<number>;
+  /** The brokers whose directories are all marked as cordoned. */
+  readonly cordoned: readonly number[];
   readonly notes: readonly Note[];
 }
 
@@ -64,6 +72,23 @@ export function readLogDirs(text: string, source: string): LogDirs {
   );
 }
 
+/** Marks the directories that these settings cordon. For a broker whose settings are known, they replace any earlier marks. */
+export function withCordons(logDirs: LogDirs, configs: BrokerConfigs | undefined): LogDirs {
+  const marked = (row: BrokerLogDirs): BrokerLogDirs => {
+    const own = row.broker === undefined ? undefined : configs?.brokers.get(row.broker);
+    if (own === undefined) return row;
+    const directories = row.logDirs.map((each) => ({
+      ...each,
+      isCordoned: isCordoned(own, each.logDir ?? '') || undefined,
+    }));
+    return { ...row, logDirs: directories };
+  };
+  const hasCordon = (row: BrokerLogDirs): boolean => row.logDirs.some((each) => each.isCordoned === true);
+  const rows = logDirs.rows.map(marked);
+  // Adding up reads every replica again, and most clusters have no cordon.
+  return rows.some(hasCordon) || logDirs.rows.some(hasCordon) ? logDirsOf(rows) : logDirs;
+}
+
 /** Adds up what the brokers say about their directories. */
 export function logDirsOf(brokers: readonly BrokerLogDirs[]): LogDirs {
   const sizes = new Map<string, number>();
@@ -71,6 +96,7 @@ export function logDirsOf(brokers: readonly BrokerLogDirs[]): LogDirs {
   const paths = new Map<number, string[]>();
   const disks = new Map<number, Disk>();
   const failed = new Set<number>();
+  const cordoned: number[] = [];
   const remote = new Set<string>();
   for (const { broker, logDirs: listed } of brokers) {
     for (const { logDir: path } of listed) if (path && REMOTE.test(path)) remote.add(path);
@@ -89,11 +115,15 @@ export function logDirsOf(brokers: readonly BrokerLogDirs[]): LogDirs {
     );
     const working = logDirs.filter(({ error }) => (error ?? '') === '');
     if (working.length < logDirs.length) failed.add(broker);
-    const disk = diskOf(working);
-    if (disk !== null) disks.set(broker, disk);
+    const closed = logDirs.filter((each) => each.isCordoned === true);
+    if (closed.length > 0 && closed.length === logDirs.length) cordoned.push(broker);
+    const inCordon = new Set(closed.flatMap(({ partitions }) => partitions.map((row) => row.partition)));
+    const disk = diskOf(working.filter((each) => !closed.includes(each)));
+    if (disk !== null) disks.set(broker, { ...disk, ...(inCordon.size > 0 && { inCordon }) });
   }
   const why = "the sizes leave out tiered storage, which takes no space on the brokers' disks";
-  return { sizes, replicas, paths, disks, failed, notes: noteOn('remote_ignored', why, [...remote].sort()) };
+  const notes = noteOn('remote_ignored', why, [...remote].sort());
+  return { rows: brokers, sizes, replicas, paths, disks, failed, cordoned, notes };
 }
 
 /** Adds up the volumes of these directories, or returns `null` if the space of one is unknown. */

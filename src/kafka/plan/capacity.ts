@@ -17,13 +17,13 @@ import {
 } from '../model.ts';
 import { brokersText, invalid, listed } from '../words.ts';
 import type { Batch } from './batches.ts';
-import { lacksSize } from './change.ts';
+import { lacksSize, type Change } from './change.ts';
 
 /**
- * A broker whose space is unknown needs a capacity if its bytes grow by this factor, and exceed those of
- * today's fullest broker.
+ * A broker whose space is unknown needs a capacity if it would exceed today's fullest broker by more than this share. Without
+ * any margin, even the exchange of two replicas between even brokers would need one.
  */
-const NOTABLE_GROWTH = 1.25;
+const MARGIN_OVER_FULLEST = 0.05;
 /** The share of a disk that a plan leaves free, since producers go on writing. */
 const RESERVE = 0.1;
 /** The end of a refusal, which a plan of the repairs alone leaves out when it quotes one. */
@@ -70,7 +70,7 @@ export interface DiskUse {
   readonly disk: Disk | null;
   /** The most bytes that either of the two allows, or `Infinity` if both are unknown. */
   readonly limit: number;
-  /** Whether the limit is unknown, although the broker grows notably. */
+  /** Whether the limit is unknown, although the broker grows notably beyond today's fullest. */
   readonly growsUnchecked: boolean;
 }
 
@@ -111,6 +111,9 @@ export function checkedDiskUse(
   const unsized = new Set<string>();
   /** The brokers that get a copy which does not replace a dead replica. */
   const canWait = new Set<number>();
+  // A replica that leaves a cordoned directory frees nothing that a new one could use.
+  const makesRoom = (id: number, name: string): boolean =>
+    capacityOf(capacity, id) !== null || disks?.get(id)?.inCordon?.has(name) !== true;
   batches.forEach(({ kind, changes }, i) => {
     for (const change of changes) {
       const name = nameOf(change.partition);
@@ -125,15 +128,14 @@ export function checkedDiskUse(
       }
     }
     for (const { partition, to } of changes)
-      for (const id of without(partition.replicas, to)) add(bytes, id, -(sizes.get(nameOf(partition)) ?? 0));
+      for (const id of without(partition.replicas, to))
+        if (makesRoom(id, nameOf(partition))) add(bytes, id, -(sizes.get(nameOf(partition)) ?? 0));
   });
   if (unsized.size > 0)
     throw invalid(
       `the space on the disks cannot be checked, since the plan copies partitions of unknown size: ${listed([...unsized])}. List all log directories again, or leave those topics out with --exclude`,
     );
-  const grows = (id: number): boolean => peaks.get(id)!.peak > (now.get(id) ?? 0) * NOTABLE_GROWTH;
-  // This sum reads every partition again, and matters only if a broker grows notably.
-  const fullest = peaks.keys().some(grows) ? Math.max(...bytesNow(all, sizes, undefined).values()) : Infinity;
+  const mostUnchecked = Math.max(...now.values()) * (1 + MARGIN_OVER_FULLEST);
   const uses = ascending(peaks.keys()).map((id): DiskUse => {
     const use = {
       id,
@@ -145,8 +147,8 @@ export function checkedDiskUse(
     };
     const disk = disks?.get(id);
     if (use.capacity !== null) return { ...use, disk: null, limit: use.capacity };
-    const growsUnchecked = grows(id) && use.peak > fullest;
-    if (disk === undefined) return { ...use, disk: null, limit: Infinity, growsUnchecked };
+    if (disk === undefined)
+      return { ...use, disk: null, limit: Infinity, growsUnchecked: use.peak > mostUnchecked };
     const stored = [...(onDisk?.get(id)?.values() ?? [])].reduce((total, size) => total + size, 0);
     return { ...use, disk, limit: stored + roomOn(disk, use.end <= use.now || !canWait.has(id)) };
   });
@@ -182,7 +184,7 @@ function checkLimits(uses: readonly DiskUse[], batches: readonly Batch[], ending
   if (unchecked.length === 0) return;
   throw new EvenkeelError(
     'refused',
-    `these disks would fill up beyond today's fullest, and their free space is unknown: ${growthText(unchecked)}. Give the most that each may hold, with --capacity ${unchecked.map(({ id }) => `${id}=SIZE`).join()}, or --capacity SIZE for all brokers${ending}`,
+    `these disks would fill up beyond today's fullest by more than ${MARGIN_OVER_FULLEST * 100} %, and their free space is unknown: ${growthText(unchecked)}. Give the most that each may hold, with --capacity ${unchecked.map(({ id }) => `${id}=SIZE`).join()}, or --capacity SIZE for all brokers${ending}`,
   );
 }
 
@@ -249,6 +251,34 @@ export function growthNotes(uses: readonly DiskUse[]): Note[] {
     : [{ code: 'disks_grow', detail, names: growing.map(({ id }) => String(id)) }];
 }
 
+/** The broker with the most bytes, or the first of several such. */
+export interface Fullest {
+  readonly broker: number;
+  readonly bytes: number;
+}
+
+/** Returns the fullest broker before and after these changes, or `null` without sizes. */
+export function fullestBrokers(
+  listing: Listing,
+  changes: readonly Change[],
+  { sizes, onDisk }: CapacityOptions,
+): { readonly before: Fullest; readonly after: Fullest } | null {
+  if (sizes === undefined) return null;
+  const bytes = bytesNow(partitionsOf(listing.topics), sizes, onDisk);
+  if (bytes.size === 0) return null;
+  const fullest = (): Fullest =>
+    ascending(bytes.keys())
+      .map((broker) => ({ broker, bytes: bytes.get(broker)! }))
+      .reduce((a, b) => (b.bytes > a.bytes ? b : a));
+  const before = fullest();
+  for (const { partition, to } of changes) {
+    const size = sizes.get(nameOf(partition)) ?? 0;
+    for (const id of partition.replicas) add(bytes, id, -size);
+    for (const id of to) add(bytes, id, size);
+  }
+  return { before, after: fullest() };
+}
+
 function growthText(uses: readonly DiskUse[]): string {
   return uses
     .map(({ id, now, peak }) => `broker ${id} from ${bytesText(now)} to ${bytesText(peak)}`)
@@ -289,6 +319,6 @@ function refusalText(over: readonly DiskUse[]): string {
   const override =
     reported.length === 0
       ? ''
-      : `. A plan keeps a reserve of ${RESERVE * 100} % of a disk, and counts directories with the same free space once. To set the limit yourself, give --capacity ${reported.join()}`;
+      : `. A plan keeps a reserve of ${RESERVE * 100} % of a disk, counts no cordoned directory, and counts directories with the same free space once. To set the limit yourself, give --capacity ${reported.join()}`;
   return `${lines.join(', ')}. ${advice}${override}`;
 }

@@ -31,6 +31,7 @@ import {
   capacityOfRun,
   checkCapacityOptions,
   checkedDiskUse,
+  fullestBrokers,
   NOT_WRITTEN,
   Overfilled,
   type CapacityOptions,
@@ -70,6 +71,7 @@ export interface Plan extends Omit<Arrangement, 'places'>, Measured, RackOptions
   readonly batches: readonly Batch[];
   /** The disk use of the brokers that receive copies. It is empty if no sizes were given. */
   readonly disks: readonly DiskUse[];
+  readonly fullest: ReturnType<typeof fullestBrokers>;
   /** The most bytes that the run may leave on each broker that `--capacity` covers. */
   readonly capacity: ReadonlyMap<number, number>;
   /** Partitions that keep their replicas, but are not led by the preferred one. */
@@ -189,6 +191,7 @@ function planScope(listing: Listing, brokers: Brokers, scope: Scope, options: Pl
     changes,
     batches,
     disks: checkedDiskUse(listing, batches, options, brokers),
+    fullest: fullestBrokers(listing, changes, options),
     capacity: capacityOfRun(listing, batches, options),
     minInsyncReplicas: options.minInsyncReplicas,
     elections: [

@@ -55,6 +55,8 @@ export interface Summary extends RackFigures {
   readonly partitions: number;
   readonly before: Figures;
   readonly after: Figures;
+  /** The fullest broker before and after, with any partitions that only its log directories show; `null` without sizes. */
+  readonly fullest: Plan['fullest'];
   readonly brokers: readonly BrokerSummary[];
   readonly changes: Cost;
   readonly causes: Readonly<Record<CopyCause, Copies>>;
@@ -94,6 +96,7 @@ export function summarisePlan(plan: Plan): Summary {
     partitions: all.length,
     before: computeFigures(before, planned, loadBefore),
     after: computeFigures(after, planned, loadAfter),
+    fullest: plan.fullest,
     brokers: before.brokers.map(({ id, rack, live, leaders, copies, bytes }) => {
       const end = after.brokers.find((row) => row.id === id) ?? { leaders: 0, copies: 0, bytes: bytes && 0 };
       const disk = plan.disks.find((use) => use.id === id);

@@ -9,6 +9,7 @@ import {
   readLoads,
   readLogDirs,
   readTopics,
+  withCordons,
   withClient,
   type BrokerOptions,
   type Capacities,
@@ -156,7 +157,8 @@ export async function readInputs(
     (await read(topics, (text, source) => readTopics(text, source, { ...leniency, mayBeMoving: true }))) ??
     NO_TOPICS;
   const list = survey.brokers ?? (await read(brokers, readBrokers));
-  const directories = survey.logDirs ?? (await read(logDirs, readLogDirs));
+  const listed = survey.logDirs ?? (await read(logDirs, readLogDirs));
+  const directories = listed && withCordons(listed, configs);
   const found = configs === undefined ? [] : cordonedAmong(configs, directories?.paths);
   return {
     printed: new Map(
@@ -173,7 +175,7 @@ export async function readInputs(
     racks: racks === false ? 'none' : racks,
     add,
     remove,
-    cordoned: [...cordoned, ...found],
+    cordoned: [...new Set([...cordoned, ...found, ...(directories?.cordoned ?? [])])],
   };
 }
 

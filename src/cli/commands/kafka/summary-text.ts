@@ -90,7 +90,7 @@ export function summaryText(summary: Summary, { wide, out, connection }: TextOpt
     ? ' The racks differ in size, so it estimates the other zone policy too.'
     : '';
   return [
-    [...purposeLines(summary), ...costLines(summary)].join('\n'),
+    [...purposeLines(summary), ...costLines(summary), fullestLine(summary)].join('\n'),
     effectLines(summary).join('\n'),
     noteLines(warnings).join('\n'),
     ...(wide ? details(summary) : [more + policy]),
@@ -111,6 +111,14 @@ function purposeLines({ brokers, changes, partitions }: Summary): string[] {
   return [
     `This plan ${does('empties', emptied)}${does('demotes', demoted)}changes ${changes.partitions} of ${counted(partitions, 'partition')}.`,
   ];
+}
+
+function fullestLine({ fullest }: Summary): string {
+  if (fullest === null) return 'fullest broker: unknown without --log-dirs';
+  const [before, after] = [fullest.before, fullest.after].map(
+    ({ broker, bytes }) => `broker ${broker} with ${bytesText(bytes)}`,
+  );
+  return `fullest broker: ${before} before, ${after} after`;
 }
 
 /** Lists the figures that get better, and then those that get worse. A lower figure is always the better one. */

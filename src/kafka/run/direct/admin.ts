@@ -1,6 +1,6 @@
 import { API, API_ERROR } from 'kafka-ts';
-import { cordonedAmong, type Configs } from '../../input/broker-configs.ts';
-import { logDirsOf, type LogDirs } from '../../input/log-dirs.ts';
+import { cordonedAmong, type BrokerConfigs, type Configs } from '../../input/broker-configs.ts';
+import { logDirsOf, withCordons, type LogDirs } from '../../input/log-dirs.ts';
 import { nameOf, without, type Topic } from '../../model.ts';
 import type { Move } from '../../steps.ts';
 import { cordonedIn, type Admin, type Edit, type Executed, type LogDirFilter } from '../admin.ts';
@@ -32,6 +32,8 @@ export class DirectAdmin implements Admin {
   };
   readonly #brokers: Brokers;
   readonly #calls: Calls;
+  /** The brokers' settings at the last poll, which say which directories are cordoned. */
+  #configs: BrokerConfigs | undefined;
 
   constructor(options: CallOptions) {
     this.#brokers = options.brokers;
@@ -50,6 +52,7 @@ export class DirectAdmin implements Admin {
 
   async brokers(needed: ReadonlySet<number>): ReturnType<Admin['brokers']> {
     const configs = await this.#calls.read(() => describeConfigs(this.#brokers, needed));
+    this.#configs = configs;
     const ratesOf = (all: Configs): Configs => new Map([...all].filter(([key]) => RATES.includes(key)));
     return {
       brokers: new Map([...configs.brokers].map(([id, all]) => [id, ratesOf(all)])),
@@ -71,7 +74,7 @@ export class DirectAdmin implements Admin {
   logDirs(only: LogDirFilter): Promise<LogDirs | CallFailure> {
     return this.#calls
       .read(() => describeLogDirs(this.#brokers, only))
-      .then(({ rows }) => logDirsOf(rows), returnCallFailure);
+      .then(({ rows }) => withCordons(logDirsOf(rows), this.#configs), returnCallFailure);
   }
 
   async execute(moves: readonly Move[], isAdditional: boolean): Promise<Executed> {

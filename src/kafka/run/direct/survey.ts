@@ -1,7 +1,7 @@
 // Asks the cluster for the inputs of a plan.
 import { compareStrings } from '../../../../placement/model/index.ts';
 import { inFlightNotes } from '../../input/describe.ts';
-import { logDirsOf } from '../../input/log-dirs.ts';
+import { logDirsOf, withCordons, type LogDirs } from '../../input/log-dirs.ts';
 import { nameOf, partitionsOf, without, type Partition } from '../../model.ts';
 import { brokersListing, topicsText } from '../../output/listings.ts';
 import { CallFailure, NO_TOPIC } from '../call-failure.ts';
@@ -75,12 +75,18 @@ export const LISTERS: Record<ListingName, Lister> = {
       note(`the disks of broker ${broker} are unknown, since ${error}`);
       rows.push({ broker, logDirs: [{ error, partitions: [] }] });
     }
-    survey.logDirs = logDirsOf(rows);
-    survey.texts.set('logDirs', `${JSON.stringify({ brokers: rows, version: 1 })}\n`);
+    addLogDirs(survey, logDirsOf(rows));
   },
   async configs(brokers, survey) {
     // A broker that does not answer gets no new replica anyway, so its cordon does not matter.
     const { live = [], failed = [] } = survey.brokers ?? {};
     survey.configs = await describeConfigs(brokers, new Set(without(live, failed)));
+    // The settings are not saved, so the saved listing must itself say which of its free space is cordoned.
+    if (survey.logDirs !== undefined) addLogDirs(survey, withCordons(survey.logDirs, survey.configs));
   },
 };
+
+function addLogDirs(survey: Survey, logDirs: LogDirs): void {
+  survey.logDirs = logDirs;
+  survey.texts.set('logDirs', `${JSON.stringify({ brokers: logDirs.rows, version: 1 })}\n`);
+}

@@ -63,6 +63,32 @@ describe('a plan that removes one of the two brokers of a rack', () => {
   });
 });
 
+describe('a plan that adds a replica to a broker of unknown space', () => {
+  const partitions = topic('t', '1 2');
+  const plan = (mib: number, more: object = {}) =>
+    planOf(partitions, {
+      ...on('--'),
+      remove: [2],
+      sizes: new Map([100, mib].map((size, number) => [`t-${number}`, size * 2 ** 20])),
+      ...more,
+    });
+
+  it("asks for --capacity only beyond 5 % above today's fullest", () => {
+    expect(plan(5).end).toEqual([[1], [1]]);
+    expect(() => plan(6)).toThrow(/by more than 5 %.*broker 1 from 100 MiB to 106 MiB/);
+  });
+
+  it('measures both brokers with the partitions that only their log directories show', () => {
+    const hidden = (id: number) => ({ onDisk: new Map([[id, new Map([['hidden-0', GIB]])]]) });
+    expect(plan(6, hidden(1)).end).toEqual([[1], [1]]);
+    expect(() => plan(99, hidden(1))).toThrow('--capacity 1=SIZE');
+    expect(plan(99, hidden(2)).summary.fullest).toEqual({
+      before: { broker: 2, bytes: GIB + 99 * 2 ** 20 },
+      after: { broker: 2, bytes: GIB },
+    });
+  });
+});
+
 it('a plan whose end fits is refused if a disk would overflow on the way', () => {
   const partitions = [...topic('a', times(4, '1')), ...topic('b', times(4, '2'))];
   const options = { ...on('--'), sizes: sized(partitions) };

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { readLogDirs } from '../../../../src/kafka/index.ts';
+import { readLogDirs, withCordons } from '../../../../src/kafka/index.ts';
 import { runCli } from '../../../support/worlds/cli.ts';
 import { brokersText, describeText, onRacks, topic } from '../support/clusters.ts';
 import { on, planOf, times } from '../support/plans.ts';
@@ -16,12 +16,51 @@ it.each([
   ['one volume that is written to', [space(100, 50.01), space(100, 50)], space(100, 50)],
   ['two file systems of one pool', [space(100, 50), space(80, 50)], space(100, 50)],
   ['a failed directory', [space(100, 50), { error: 'failed', totalBytes: -1 }], space(100, 50)],
+  ['a cordoned directory', [space(100, 20), { isCordoned: true, ...space(100, 99) }], space(100, 20)],
+  ['a cordoned directory of unknown size', [space(100, 20), { isCordoned: true }], space(100, 20)],
   ['tiered storage', [space(100, 50), { logDir: 'remote://b', ...space(900, 900) }], space(100, 50)],
   ['a directory of unknown size', [space(100, 50), { totalBytes: -1, usableBytes: -1 }], undefined],
   ['a listing without space', [{}], undefined],
   ['no directory', [], undefined],
 ])("a broker's disk is worked out from %s", (_, directories, disk) => {
   expect(diskOf(...directories)).toEqual(disk);
+});
+
+it.each([
+  ['/srv/old', space(100, 20)],
+  ['/other, /srv//old/', space(100, 20)],
+  ['./old', space(100, 20)],
+  ['/old', space(200, 119)],
+  [null, space(200, 119)],
+  ['/srv/old,/srv/data', undefined],
+  ['*', undefined],
+])('the cordon %s replaces the marks of a listing', (cordon, disk) => {
+  const logDirs = [
+    { logDir: '/srv/data', partitions: [], ...space(100, 20), isCordoned: true },
+    { logDir: '/srv/old', partitions: [], ...space(100, 99) },
+  ];
+  const { disks, cordoned } = withCordons(
+    readLogDirs(JSON.stringify({ brokers: [{ broker: 1, logDirs }] }), 'dirs'),
+    { brokers: new Map([[1, new Map([['cordoned.log.dirs', cordon]])]]), defaults: new Map() },
+  );
+  expect({ disk: disks.get(1), cordoned }).toEqual({ disk, cordoned: disk ? [] : [1] });
+});
+
+it('a replica that leaves a cordoned directory makes no room for a new one', () => {
+  const partitions = [...topic('a', times(8, '1')), ...topic('b', times(8, '2'))];
+  const sizes = new Map(partitions.map((row) => [`${row.topic}-${row.partition}`, GIB]));
+  const own = new Map([...sizes].slice(0, 8));
+  const exchange = (disk: object) =>
+    planOf(partitions, {
+      ...on('--'),
+      sizes,
+      maxMovesPerBroker: 1,
+      capacity: new Map([[2, 99 * GIB]]),
+      onDisk: new Map([[1, own]]),
+      disks: new Map([[1, { ...space(10, 4), ...disk }]]),
+    });
+  expect(exchange({}).summary.changes.copies).toBe(8);
+  expect(() => exchange({ inCordon: new Set(own.keys()) })).toThrow('broker 1 would grow by 4 GiB');
 });
 
 describe('a drain that copies 5 GiB to broker 1', () => {

@@ -25,6 +25,16 @@ it('the bytes are a lower bound if a copied partition has no size', async () => 
   );
 });
 
+it('names the fullest broker also if its bytes stay the same, or says that it is unknown', async () => {
+  expect(
+    await planWith('--log-dirs', example('log-dirs.txt').replaceAll(/"size":\d+/g, '"size":0')),
+  ).toContain('fullest broker: broker 1 with 0 B before, broker 1 with 0 B after');
+  const { out } = await runCli('kafka plan --topics t --no-racks'.split(' '), {
+    files: { t: example('topics.txt') },
+  });
+  expect(out).toContain('fullest broker: unknown without --log-dirs');
+});
+
 describe('the summary of a drain', () => {
   const plan = async (flags: string) => {
     const files = { t: example('topics.txt'), b: example('brokers.txt'), d: example('log-dirs.txt') };
@@ -36,6 +46,7 @@ describe('the summary of a drain', () => {
     const text = await plan('');
     expect(text).toMatch(/^This plan empties broker 4, and changes 18 of 30 partitions\.\n/);
     expect(text).toMatch(/^worse: +copy spread of the worst topic: 2 -> 6$/m);
+    expect(text).toContain('fullest broker: broker 3 with 39.6 GiB before, broker 1 with 48.5 GiB after');
     expect(text).toContain('bytes on the fullest broker: 39.6 GiB -> 48.5 GiB');
     expect(text).toContain('partitions with one copy left after the loss of rack eu-1b: 2 -> 4');
     expect(text).not.toMatch(/BROKER|BEFORE|LOSS OF RACK|note:/);

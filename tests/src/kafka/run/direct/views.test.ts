@@ -1,7 +1,7 @@
 // What the direct way does if brokers disagree, stay silent or lack something.
 import { API, API_ERROR } from 'kafka-ts';
 import { expect, it } from 'vitest';
-import { readTopics } from '../../../../../src/kafka/index.ts';
+import { readLogDirs, readTopics } from '../../../../../src/kafka/index.ts';
 import { clientOver } from '../../../../../src/kafka/run/direct/client.ts';
 import { NoResponse } from '../../../../../src/kafka/run/direct/outcomes.ts';
 import { topic } from '../../support/clusters.ts';
@@ -174,6 +174,29 @@ it('stops at a refused throttle, and then runs without one if it is told to', as
   await expect(operator.finish()).rejects.toThrow(/INVALID_CONFIG\. .* add --no-throttle/);
   expect(await operator.finish({ isUnthrottled: true })).toMatchObject({ emptied: [3] });
   expect([operator.callsOf('--alter').length, operator.claims]).toEqual([1, null]);
+});
+
+it('counts no cordoned directory as free space, in a plan, its saved listing or a run', async () => {
+  const kafka = cluster();
+  kafka.freeOn = () => 20;
+  kafka.brokers.get(4)!.configs.set('cordoned.log.dirs', '/old');
+  const { client, admin } = connect(kafka, async ({ api, usual }) => {
+    if (!is(api, API.DESCRIBE_LOG_DIRS)) return undefined;
+    const { results, ...rest } = await usual();
+    return {
+      ...rest,
+      results: [...results, { ...results[0], logDir: '/old', usableBytes: 10n ** 11n, topics: [] }],
+    };
+  });
+  const freeIn = ({ disks }) => [3, 4].map((id) => disks.get(id).usableBytes);
+  const { logDirs, texts } = await client.list(['brokers', 'logDirs', 'configs'], {});
+  await admin.brokers(new Set());
+  const free = [1e11 + 20, 20];
+  expect({
+    plan: freeIn(logDirs!),
+    saved: freeIn(readLogDirs(texts.get('logDirs')!, 'saved')),
+    run: freeIn(await admin.logDirs({})),
+  }).toEqual({ plan: free, saved: free, run: free });
 });
 
 it('gives no replica to a broker that does not tell its disks', async () => {
