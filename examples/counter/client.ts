@@ -13,7 +13,7 @@ process.once('SIGINT', () => running.abort());
 for (let request = 0; !running.signal.aborted; request++) {
   const key = `visitor-${request % 50}`;
   const answer = await router.send('counters', key, ({ address }, signal) =>
-    fetch(`${address}/${key}`, { method: 'POST', signal }),
+    fetch(`${address}/${encodeURIComponent(key)}`, { method: 'POST', signal }),
   );
   console.log(key, await answer.text(), `from ${router.route('counters', key)?.leader ?? 'its last owner'}`);
   await sleep(10);

@@ -45,8 +45,18 @@ function count(key: string, isIncrement: boolean): Promise<number> {
   );
 }
 
+/** Returns the same key for each spelling of its escapes, or `null` if one is malformed. */
+function keyIn(url = '/'): string | null {
+  try {
+    return decodeURIComponent(url.split('?')[0]!.slice(1));
+  } catch {
+    return null;
+  }
+}
+
 server.on('request', (request, response) => {
-  const key = request.url?.slice(1) ?? '';
+  const key = keyIn(request.url);
+  if (key === null) return void response.writeHead(400).end();
   count(key, request.method === 'POST').then(
     (value) => response.end(String(value)),
     (error) => {

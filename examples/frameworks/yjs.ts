@@ -17,7 +17,7 @@ const server = createServer((_, response) => response.writeHead(426).end());
 function createDocuments(): Hocuspocus {
   return new Hocuspocus({
     async onConnect({ context, documentName }) {
-      if (context.path !== `/${documentName}`)
+      if (context.key !== `/${documentName}`)
         throw new Error('a socket serves only the document that its path names');
     },
     async onLoadDocument({ document, documentName }) {
@@ -49,11 +49,8 @@ const worker = await joinCluster({
 });
 
 new WebSocketServer({ server }).on('connection', (client, request) => {
-  const documents = worker.shardFor(request).state;
-  // A `Request` would normalise the path, which must stay the key that chose this worker.
-  const connection = documents.handleConnection(client, new Request('http://localhost'), {
-    path: request.url,
-  });
+  const { key, state: documents } = worker.shardFor(request);
+  const connection = documents.handleConnection(client, new Request('http://localhost'), { key });
   // Hocuspocus closes a connection from which it hears nothing, such as that of a mere viewer.
   const pings = setInterval(() => client.ping(), 30_000);
   client.on('pong', () => connection.touch());
@@ -65,6 +62,6 @@ new WebSocketServer({ server }).on('connection', (client, request) => {
   });
 });
 
-worker.serve(server, { resource: 'documents', key: ({ url }) => url });
+worker.serve(server, { resource: 'documents', key: ({ url }) => decodeURIComponent(url.split('?')[0]!) });
 worker.exitOnSignal();
 server.listen(port, '127.0.0.1');

@@ -12,6 +12,7 @@ import contextlib
 import itertools
 import json
 import os
+import re
 import signal
 import sys
 import threading
@@ -368,11 +369,21 @@ async def work_on(shard, epoch):
         log(f"gave up shard {shard}")
 
 
+def key_in(target):
+    """Returns the same key for each spelling of its escapes, or None if one is malformed."""
+    path = target.partition(b"?")[0][1:]
+    with contextlib.suppress(UnicodeDecodeError):
+        return None if re.search(rb"%(?![0-9A-Fa-f]{2})", path) else urllib.parse.unquote_to_bytes(path).decode()
+
+
 async def answer_request(worker, reader, writer):
     """The least of HTTP: GET /KEY names the owner. Status 421 tells a router to look for the owner elsewhere."""
     with contextlib.closing(writer), contextlib.suppress(OSError, EOFError, IndexError, ValueError):
-        key = urllib.parse.unquote((await reader.readuntil(b"\r\n\r\n")).split()[1].decode()[1:])
-        status = "421 Misdirected Request" if worker.owns(key) is None else "200 OK"
+        key = key_in((await reader.readuntil(b"\r\n\r\n")).split()[1])
+        if key is None:
+            status = "400 Bad Request"
+        else:
+            status = "421 Misdirected Request" if worker.owns(key) is None else "200 OK"
         writer.write(f"HTTP/1.1 {status}\r\nconnection: close\r\n\r\n{worker.id}\n".encode())
 
 

@@ -30,7 +30,7 @@ worker.serve(server, {
   key({ url, headers }) {
     // Only for the page, which shows the way that its socket takes.
     headers['x-entry'] ??= id;
-    return headers.upgrade === undefined ? null : url;
+    return headers.upgrade === undefined ? null : decodeURIComponent(url.split('?')[0]!);
   },
 });
 worker.exitOnSignal();

@@ -1,43 +1,21 @@
 // The programs and statements of the guides about the store on PostgreSQL, as the pages print them.
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import pg from 'pg';
 import { expect, it, onTestFinished } from 'vitest';
 import { startTestCluster } from '../../../src/testing/index.ts';
 import { needs } from '../../support/processes/installed.ts';
+import { pagesText, runFromPages } from '../../support/processes/manual-program.ts';
 import { postgresProgram, startPgBouncer } from '../../support/processes/postgres.ts';
-import { freePorts, Process, until } from '../../support/processes/cluster.ts';
+import { freePorts, until } from '../../support/processes/cluster.ts';
 import { startCarts, usePostgres } from '../../support/worlds/postgres-service.ts';
 
-const ROOT = join(import.meta.dirname, '../../..');
-const PAGE = ['docs/guides/stores', 'docs/guides/documents', 'docs/guides/testing', 'README']
-  .map((name) => readFileSync(join(ROOT, `${name}.md`), 'utf8'))
-  .join('\n');
+const PAGE = pagesText('docs/guides/stores', 'docs/guides/documents', 'docs/guides/testing', 'README');
 const database = usePostgres();
 
-/** Runs a file of the page in a project that has installed its packages. */
-function run(file: string, args: string[], env: Record<string, string>) {
-  const project = mkdtempSync(join(tmpdir(), 'evenkeel-guide-'));
-  mkdirSync(join(project, 'node_modules/@evenkeel'), { recursive: true });
-  const packages = {
-    '@evenkeel/client': 'dist/client',
-    evenkeel: '.',
-    pg: 'node_modules/pg',
-    express: 'node_modules/express',
-    supertest: 'node_modules/supertest',
-  };
-  for (const [name, path] of Object.entries(packages))
-    symlinkSync(join(ROOT, path), join(project, 'node_modules', name));
-  for (const [, name, code] of PAGE.matchAll(/<!-- file: (\S+) -->\n\n```js\n([^]*?)```/g))
-    writeFileSync(join(project, name!), code!);
-  const program = new Process(args, env, join(project, file));
-  onTestFinished(() => program.kill().then(() => rmSync(project, { recursive: true })));
-  return program;
-}
+const run = (file: string, args: string[], env: Record<string, string>) =>
+  runFromPages(PAGE, file, args, env);
 
 /** A way to the database on which connections can fall silent for good, as in a failover behind a proxy. */
 async function startProxy(port: number) {
