@@ -167,6 +167,22 @@ describe('a worker that closes', () => {
     expect([await service.workers[0]!.stopped, await service.countLost()]).toEqual([null, 0]);
   });
 
+  it.each([1, 2])('takes hardly longer than its saves under traffic, as one of %i', async (workers) => {
+    const service = await KeyedService.start({ keys: 600 * workers, pool: 10, workers, shards: 32 });
+    const [{ world, clock }, w1] = [service, service.workers[0]!];
+    const own = service.keys.filter((key) => w1.owns('jobs', key) !== null);
+    let calls = 0;
+    service.queryMs = 100;
+    service.callEvery(13, () => own[calls++ % own.length]!);
+    const beganAtMs = clock.now();
+    const closed = w1.close().then(() => clock.now() - beganAtMs);
+    // The planner needs a moment after the second of the stay.
+    await world.advance(1_500);
+    expect(w1.shards()).toHaveLength(0);
+    expect(await world.outcome(closed)).toBeLessThan(own.length * 10 + 1_500);
+    expect(await service.countLost()).toBe(0);
+  });
+
   it.each([
     ['hangs', 0, false],
     ['hangs', 1_500, false],
