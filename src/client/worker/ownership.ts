@@ -310,6 +310,8 @@ export class Ownership<Name extends string, State> implements RequestScope {
       this.#abort(this.#serving);
       this.#awaitsRequests = false;
       this.#saveIfDrained();
+      // `onDeactivate` still waits for `onShard`, which may outlast the lease.
+      if (this.#isInHandler) for (const keys of this.heldKeys) keys.saveAtOnce();
     }, requestsMs);
   }
 

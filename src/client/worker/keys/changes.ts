@@ -21,6 +21,8 @@ interface Options {
   readonly save: (call: Call, sequence: number) => Promise<void>;
   /** Whether a change is to be saved at once, to show that a new release can save. */
   readonly isUrgent: () => boolean;
+  /** Whether the lease is ending, so that no save can wait for a gap. */
+  readonly isHurried: () => boolean;
   /** Whether a request of the key is under way. It may still change a value that its middleware has taken out of `use`. */
   readonly hasRequest: () => boolean;
   readonly onSaved: () => void;
@@ -50,6 +52,9 @@ export class Changes {
   /** Whether a failed save still keeps its slot in the queue. */
   #keepsSlot = false;
   #isInDanger = false;
+  #hasSavedAnswered = false;
+  /** Called when the lease begins to end while an unload waits for a gap. */
+  #onHurry: (() => void) | null = null;
 
   constructor(key: Subject, options: Options) {
     this.#key = key;
@@ -60,6 +65,11 @@ export class Changes {
 
   get isUnsaved(): boolean {
     return this.#isChanged || this.#open !== null;
+  }
+
+  /** Whether only the changes of calls that were cut off are unsaved. Their callers have been told that those may be lost. */
+  get hasSavedAnswered(): boolean {
+    return this.#hasSavedAnswered;
   }
 
   get isSaving(): boolean {
@@ -93,6 +103,17 @@ export class Changes {
     else this.saveSoon();
   }
 
+  /** Saves beside the running calls, because the lease is ending and the unload cannot begin yet. */
+  saveAtOnce(): void {
+    if (this.#open !== null) unawaited(this.#open.ended.then(() => this.saveAtOnce()));
+    else if (this.#isDue) this.#save();
+  }
+
+  /** Lets an unload that waits for a gap save now, because the lease is ending. */
+  hurry(): void {
+    this.#onHurry?.();
+  }
+
   /** Begins no further save, because the value is gone, or its shard has left. */
   stop(): void {
     this.#isStopped = true;
@@ -107,7 +128,12 @@ export class Changes {
     this.#open?.call.aborted.abort();
   }
 
-  /** Saves what is left to save, as the first part of an unload. */
+  /**
+   * Saves what is left to save, as the first part of an unload.
+   *
+   * When the lease is ending, it saves at once, beside the running calls. That may store half of a change, so it saves again in the
+   * gap, if that comes in time or the worker gets the shard back.
+   */
   async saveForUnload(call: Call, sequence: number): Promise<void> {
     const open = this.#open;
     // An unload is repeated only if the earlier one has waited in vain, so it does not wait again.
@@ -123,16 +149,25 @@ export class Changes {
       // The wait must not use up the time for which the save below may stall.
       call.movedAtMs = this.#options.tools.clock.now();
     }
-    // A lease that ends does not wait for the running calls. No new one begins, so this gap lasts.
-    await new Promise<void>((resolve) => this.#uses.search(resolve, { isUrgent: true }));
+    // Calls that were cut off may still run. No new one begins, so this gap lasts.
+    const gap = new Promise<void>((resolve) => this.#uses.search(resolve, { isUrgent: true }));
+    if (this.#uses.isSearching && !this.#options.isHurried())
+      await Promise.race([gap, new Promise<void>((resolve) => (this.#onHurry = resolve))]);
+    const savesTwice = this.#uses.isSearching;
+    if (savesTwice) {
+      await this.#options.save(call, sequence);
+      this.#hasSavedAnswered = !call.aborted.isAborted;
+    }
+    await gap;
     if (!this.#isChanged && !isRepeated) return;
-    await this.#options.save(call, sequence);
+    await this.#options.save(call, savesTwice ? nextSequence() : sequence);
     // A call that was given up may return after the value has been used again.
     if (!call.aborted.isAborted) this.#isChanged = false;
   }
 
   #noteChange(): void {
     this.#isStopped = false;
+    this.#hasSavedAnswered = false;
     this.#isChanged = true;
     if (this.#timer.isSet) return;
     this.#timer.set(() => this.saveSoon(), this.#options.isUrgent() ? 0 : saveAfterMs(this.#key.name));
@@ -156,6 +191,7 @@ export class Changes {
     const { calls, queue } = this.#options.tools;
     this.#isChanged = false;
     this.#isInDanger = false;
+    this.#keepsSlot = false;
     this.#timer.clear();
     if (this.#uses.isInUse || this.#options.hasRequest()) this.#noteChange();
     const call = calls.begin((stalledMs) => {

@@ -51,7 +51,9 @@ export class KeptKeys {
   /** Forgets the values, and returns the keys whose changes are lost. */
   drop(): UnsavedKey[] {
     const { held } = this;
-    const lost = held.flatMap(({ unsaved }) => unsaved);
+    const lost = held
+      .flatMap(({ unsaved }) => unsaved)
+      .filter(({ changes }) => changes?.hasSavedAnswered !== true);
     this.#sources = [];
     for (const keys of held) keys.drop();
     return lost;

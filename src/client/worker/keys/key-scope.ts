@@ -16,6 +16,7 @@ export interface PendingSaves {
 export interface UnsavedKey {
   readonly name: string;
   readonly failure: PendingSaves['failure'];
+  readonly changes: { readonly hasSavedAnswered: boolean } | null;
 }
 
 /** The keys of a shard, as its `Ownership` sees them. */
@@ -32,7 +33,9 @@ export interface HeldKeys {
   saveChanges(): void;
   /** The same because the lease is in danger, so new calls wait for the saves sooner. */
   saveInDanger(): void;
-  /** Starts all saves at once, without waiting in the queue, because the lease is ending. */
+  /** Saves the changes of a shard that is still open now, beside the running calls. */
+  saveAtOnce(): void;
+  /** Starts all saves at once, without waiting in the queue or for a gap, because the lease is ending. */
   hurry(): void;
   discard(): void;
   /** Keeps the values, but saves none until the next `close`. */

@@ -30,8 +30,8 @@ export interface StateByKeyOptions<Value> {
   readonly loadMs?: number | undefined;
   /**
    * Saves a value that has been used: within about 30 s, when the worker loses the nodes, and before the value is unloaded. It is
-   * called between the calls of `use`, or beside one that has lasted for 3 s. The value stays in use, so read it before the first
-   * `await`. If it throws, it is called again. A shard moves only once its values are saved. It is not called while another worker
+   * called between the calls of `use`, except beside one that has lasted for 3 s, and when the lease is ending. The value stays in use,
+   * so read it before the first `await`. If it throws, it is called again. A shard moves only once its values are saved. It is not called while another worker
    * may own the shard.
    */
   readonly save?: ((key: string, value: NoInfer<Value>, shard: KeyCall) => unknown) | undefined;

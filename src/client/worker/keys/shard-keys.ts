@@ -143,10 +143,17 @@ export class ShardKeys<Value> implements KeyHome<Value> {
     if (this.#isOpen) for (const { changes } of this.#loaded) changes?.saveInDanger();
   }
 
+  saveAtOnce(): void {
+    if (this.#isOpen) for (const { changes } of this.#loaded) changes?.saveAtOnce();
+  }
+
   hurry(): void {
     if (this.#isHurried) return;
     this.#isHurried = true;
-    for (const key of this.#owed.keys) key.evict('now');
+    for (const key of this.#owed.keys) {
+      key.changes?.hurry();
+      key.evict('now');
+    }
   }
 
   /**
@@ -211,6 +218,7 @@ export class ShardKeys<Value> implements KeyHome<Value> {
       tools,
       save: (call, sequence) => this.#save(key, call, sequence),
       isUrgent: () => this.#isUnproven,
+      isHurried: () => this.#isHurried,
       hasRequest: () => (this.holder.scope?.requestsFor(key.name) ?? 0) > 0,
       onSaved: () => this.#saved(key),
       onFailed: (call, cause) => {

@@ -4,7 +4,13 @@ import { SaveQueue } from '../../../../src/client/worker/keys/save-queue.ts';
 import { Changes } from '../../../../src/client/worker/keys/changes.ts';
 import { VirtualWorld } from '../../../support/worlds/virtual-world.ts';
 
-const QUIET = { isUrgent: () => false, hasRequest: () => false, onSaved() {}, onFailed() {} };
+const QUIET = {
+  isUrgent: () => false,
+  isHurried: () => false,
+  hasRequest: () => false,
+  onSaved() {},
+  onFailed() {},
+};
 
 it('repeats a failed save although the lease comes into danger while it keeps its slot', async () => {
   const world = new VirtualWorld();

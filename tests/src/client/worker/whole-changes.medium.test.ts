@@ -1,26 +1,39 @@
 // A save sees a value between two changes, and no call waits long for that.
 import { expect, it } from 'vitest';
-import { stateByKey, type KeyedState } from '../../../../src/client/index.ts';
+import { stateByKey, type KeyedState, type WorkerOptions } from '../../../../src/client/index.ts';
 import { sleep } from '../../../../src/platform/waits.ts';
 import { ServiceWorld } from '../../../support/worlds/service-world.ts';
 
 type Account = { taken: number; given: number };
 
-async function startBank() {
+async function startBank(more: Partial<WorkerOptions<string, KeyedState<Account>>> = {}) {
   const world = await ServiceWorld.start();
   const { clock } = world.process('store');
-  const seen = { halves: 0, savedAtMs: [clock.now()], longestWaitMs: 0, stored: 0 };
+  const seen = {
+    halves: 0,
+    savedAtMs: [clock.now()],
+    longestWaitMs: 0,
+    stored: 0,
+    isWhole: true,
+    answered: 0,
+  };
+  const errors: string[] = [];
   const keyed = stateByKey<Account>({
     clock,
     load: () => ({ taken: 0, given: 0 }),
     save(key, { taken, given }) {
       if (taken !== given) seen.halves++;
       if (key === 'a') seen.savedAtMs.push(clock.now());
-      if (key === 'a') seen.stored = given;
+      if (key === 'a') Object.assign(seen, { stored: given, isWhole: taken === given });
     },
   });
   const resources = { jobs: { shards: 1 } };
-  const [worker] = await world.workers<['w1'], KeyedState<Account>>(['w1'], { resources, ...keyed });
+  const [worker] = await world.workers<['w1'], KeyedState<Account>>(['w1'], {
+    resources,
+    onError: ({ message }) => void errors.push(message),
+    ...keyed,
+    ...more,
+  });
   const use = (key: string, work: (account: Account) => unknown) => {
     const askedAtMs = clock.now();
     return worker.run('jobs', key, ({ state }) =>
@@ -43,7 +56,16 @@ async function startBank() {
     const times = [...seen.savedAtMs, clock.now()];
     return Math.max(...times.slice(1).map((atMs, n) => atMs - times[n]!));
   };
-  return { world, clock, seen, worker, use, transfer, repeat };
+  /** Keeps `a` busy with transfers of this length, and with quick ones between them. */
+  const keepBusy = (workMs: number) => {
+    for (const between of [() => sleep(clock, workMs), () => {}])
+      transfer('a', between).then(
+        () => seen.answered++,
+        () => {},
+      );
+    clock.setTimeout(() => keepBusy(workMs), 100);
+  };
+  return { world, clock, seen, errors, worker, use, transfer, repeat, keepBusy };
 }
 
 it.each([
@@ -76,36 +98,43 @@ it('a room that sockets join all the time is saved in time, and its messages har
   expect(seen.longestWaitMs).toBeLessThanOrEqual(300);
 });
 
-it('the last save of a lease waits for a call under way', async () => {
-  const { world, clock, seen, transfer } = await startBank();
-  const next = () => {
-    transfer('a', () => sleep(clock, 400)).catch(() => {});
-    clock.setTimeout(next, 100);
-  };
-  next();
-  await world.advance(1_000);
-  for (const { process } of world.nodes) process.stall();
-  await world.advance(10_000);
-  expect(seen.halves).toBe(0);
-  expect(seen.stored).toBeGreaterThan(10);
-});
+it.each([400, 1_200, 2_000, 60_000])(
+  'a worker that is cut off stores all that it has answered, if calls of %i ms overlap',
+  async (workMs) => {
+    const { world, seen, errors, worker, keepBusy } = await startBank();
+    keepBusy(workMs);
+    await world.advance(5_000);
+    for (const { process } of world.nodes) process.stall();
+    await world.advance(10_000);
+    await world.outcome(worker.close());
+    expect(seen.answered).toBeGreaterThan(50);
+    expect(seen.stored).toBeGreaterThanOrEqual(seen.answered);
+    expect(errors.filter((error) => error.includes('may be lost'))).toEqual([]);
+  },
+);
 
 it.each([
-  { workMs: 700, isSaved: true, isWhole: true },
-  { workMs: 1_200, isSaved: false, isWhole: true },
-  { workMs: 60_000, isSaved: true, isWhole: false },
-])('a busy key whose lease is in danger: %o', async ({ workMs, isSaved, isWhole }) => {
+  { workMs: 400, returns: false },
+  { workMs: 2_000, returns: true },
+])('half a change from the last save of a lease is replaced if possible: %o', async ({ workMs, returns }) => {
   const { world, clock, seen, transfer } = await startBank();
-  const next = () => {
-    transfer('a', () => sleep(clock, workMs)).catch(() => {});
-    transfer('a', () => {}).catch(() => {});
-    clock.setTimeout(next, 100);
-  };
-  next();
+  for (let atMs = 0; atMs < 10_000; atMs += 100)
+    clock.setTimeout(() => void transfer('a', () => sleep(clock, workMs)).catch(() => {}), atMs);
   await world.advance(5_000);
   for (const { process } of world.nodes) process.stall();
   await world.advance(10_000);
-  expect({ isSaved: seen.stored > 50, isWhole: seen.halves === 0 }).toEqual({ isSaved, isWhole });
+  if (returns) for (const { process } of world.nodes) process.resume(true);
+  await world.advance(10_000);
+  expect({ hadHalf: seen.halves > 0, isWhole: seen.isWhole }).toEqual({ hadHalf: true, isWhole: true });
+});
+
+it('a worker that is cut off stores its keys although onShard is slow to return', async () => {
+  const { world, seen, keepBusy } = await startBank({ onShard: () => new Promise(() => {}) });
+  keepBusy(2_000);
+  await world.advance(5_000);
+  for (const { process } of world.nodes) process.stall();
+  await world.advance(10_000);
+  expect(seen.stored).toBeGreaterThanOrEqual(seen.answered);
 });
 
 it.each([
