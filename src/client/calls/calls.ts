@@ -16,19 +16,11 @@ import { withTicket } from '../worker/tickets.ts';
 import { Inbox } from './inbox.ts';
 import { watchForLinks } from './link-reception.ts';
 import { Links } from './links.ts';
-import {
-  decodeError,
-  decodeValue,
-  deniesBeginning,
-  encodeValue,
-  errorReply,
-  noHandler,
-  type Call,
-  type Reply,
-} from './messages.ts';
+import { decodeError, deniesBeginning, errorReply, noHandler, type Call, type Reply } from './messages.ts';
 import { OpenCalls } from './open-calls.ts';
 import { CALL_LIMITS, type CallOptions } from './options.ts';
 import { inSpan, traceHeaders } from './traces.ts';
+import { decodeValue, encodeValue } from './values.ts';
 
 /** The longest time limit, which is that of a timer, ms. */
 const MAX_TIMEOUT_MS = 2 ** 31 - 1;

@@ -8,10 +8,8 @@ import { runInTime } from '../worker/run-in-time.ts';
 import type { ScopedWork } from '../worker/scopes.ts';
 import type { WorkerSession } from '../worker/session.ts';
 import {
-  decodeValue,
   deniesBeginning,
   encodeError,
-  encodeValue,
   errorReply,
   noHandler,
   refusal,
@@ -19,6 +17,7 @@ import {
   type Reply,
 } from './messages.ts';
 import { inSpan } from './traces.ts';
+import { decodeValue, encodeValue } from './values.ts';
 
 /** How many calls begin in one turn of the event loop, and for how long. A rush would otherwise keep heartbeats out. */
 const TURN = { calls: 64, ms: 5 };

@@ -1,10 +1,10 @@
 // What a call and its reply consist of. A local call takes the same form as a remote one, so that the two behave alike.
 import { EvenkeelError, type ErrorCode } from '../../errors.ts';
-import { describeThrown, fieldOf, textOf } from '../../platform/thrown.ts';
+import { fieldOf, textOf } from '../../platform/thrown.ts';
 import type { Owner } from '../owner.ts';
 import type { Ticket } from '../worker/tickets.ts';
-import { CALL_LIMITS } from './options.ts';
 import type { TraceHeaders } from './traces.ts';
+import { encodeValue, withoutBadFields } from './values.ts';
 
 /** The longest message, code or stack of an error that a caller gets, in characters. */
 const MAX_ERROR_TEXT = 8_192;
@@ -42,29 +42,6 @@ interface SentError {
   readonly data?: Record<string, unknown> | undefined;
 }
 
-/**
- * Returns a message or an answer as JSON, and `undefined` as the empty text.
- *
- * @param what Begins the message of an error.
- * @param moreBytes What counts against the limit besides the value.
- * @throws {EvenkeelError} `invalid_argument` or `limit_exceeded`
- */
-export function encodeValue(value: unknown, what: string, moreBytes = 0): string {
-  let json: string | undefined;
-  try {
-    json = JSON.stringify(value) as string | undefined;
-  } catch (thrown) {
-    throw new EvenkeelError('invalid_argument', `${what} is not a JSON value: ${describeThrown(thrown)}`);
-  }
-  const bytes = Buffer.byteLength(json ?? '') + moreBytes;
-  if (bytes <= CALL_LIMITS.bytes) return json ?? '';
-  throw new EvenkeelError('limit_exceeded', `${what} has ${bytes} bytes, and may have ${CALL_LIMITS.bytes}`);
-}
-
-export function decodeValue(json: string): unknown {
-  return json === '' ? undefined : JSON.parse(json);
-}
-
 export function encodeError(thrown: unknown): string {
   const textAt = (name: string): string | undefined => {
     const text = fieldOf(thrown, name);
@@ -78,9 +55,9 @@ export function encodeError(thrown: unknown): string {
     code: typeof code === 'number' ? code : textAt('code'),
   };
   try {
-    return encodeValue({ ...error, data: fieldOf(thrown, 'data') }, 'the error');
+    return encodeValue({ ...error, data: withoutBadFields(fieldOf(thrown, 'data')) }, 'the error');
   } catch {
-    // The caller needs the code more than data that is too large, or is not JSON.
+    // The caller needs the code more than data that is too large, or cannot be read.
     return JSON.stringify(error);
   }
 }

@@ -25,15 +25,30 @@ describe.each([
     const seen: unknown[] = [];
     const { w1 } = await startCallService((message) => {
       seen.push(message, tenant.getStore());
-      return message && { at: new Date(1), none: undefined, odd: NaN };
+      return message && { at: new Date(1), none: undefined };
     });
-    const message = { at: new Date(0), list: [undefined], set: new Set([1]), text: '\ud800\n' };
+    const message = { at: new Date(0), list: [undefined], text: '\ud800\n' };
     const answer = tenant.run('ann', () => w1.call('keys', key, message));
     message.text = 'changed later';
-    expect(await answer).toStrictEqual({ at: '1970-01-01T00:00:00.001Z', odd: null });
+    expect(await answer).toStrictEqual({ at: '1970-01-01T00:00:00.001Z' });
     expect(await w1.call('keys', key, undefined)).toBeUndefined();
-    const sent = { at: '1970-01-01T00:00:00.000Z', list: [null], set: {}, text: '\ud800\n' };
+    const sent = { at: '1970-01-01T00:00:00.000Z', list: [null], text: '\ud800\n' };
     expect(seen).toStrictEqual([sent, undefined, undefined, undefined]);
+  });
+
+  it('refuses a message or an answer that would lose a value, and says whether the handler has run', async () => {
+    const handler = vi.fn(() => ({ total: NaN }));
+    const { w1 } = await startCallService(handler);
+    await expect(w1.call('keys', key, { tags: new Set(['gift']) })).rejects.toMatchObject({
+      code: 'invalid_argument',
+      data: { reason: 'bad_value', path: '$.tags' },
+    });
+    expect(handler).not.toHaveBeenCalled();
+    await expect(w1.call('keys', key, null, { idempotent: true })).rejects.toMatchObject({
+      code: 'invalid_argument',
+      message: 'the handler has run, but its answer is not a JSON value: $.total is NaN',
+    });
+    expect(handler).toHaveBeenCalledOnce();
   });
 
   it("passes a handler's error on with its code, turns unavailable into outcome_unknown, and repeats nothing", async () => {
