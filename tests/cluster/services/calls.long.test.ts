@@ -9,7 +9,7 @@ const ACCOUNTS = 200;
 const CALLERS = 32;
 const database = usePostgres();
 
-it('transfers go through a deploy without an error, and through kill -9 with no entry lost or doubled', async (context) => {
+it('transfers go through a deploy without an error, and through kill -9 with no entry lost, doubled or halved', async (context) => {
   const { pool, env } = await database(context);
   const service = await startExampleService('postgres/accounts.ts', env);
   /** The status of each transfer, by its id. It is 0 if the connection has broken. */
@@ -44,6 +44,8 @@ it('transfers go through a deploy without an error, and through kill -9 with no 
   end.abort();
   await Promise.all(callers);
 
+  const pending = "SELECT 1 FROM evenkeel_documents WHERE data->'pending' <> '[]'";
+  await until('the alarms', async () => (await pool.query(pending)).rowCount === 0, 120_000);
   const { rows } = await pool.query('SELECT data FROM evenkeel_documents');
   const booked = statuses.map(() => ({ debits: 0, credits: 0 }));
   for (const { id, amount } of rows.flatMap(({ data }) => data.entries))
@@ -51,7 +53,7 @@ it('transfers go through a deploy without an error, and through kill -9 with no 
   const allowed: Record<number, string[]> = { 200: ['1 1'], 503: ['0 0'] };
   const wrong = booked
     .map(({ debits, credits }, id) => ({ id, status: statuses[id]!, entries: `${debits} ${credits}` }))
-    .filter(({ status, entries }) => !(allowed[status] ?? ['0 0', '1 0', '1 1']).includes(entries));
+    .filter(({ status, entries }) => !(allowed[status] ?? ['0 0', '1 1']).includes(entries));
   expect(wrong).toEqual([]);
   expect(new Set(statuses)).not.toContain(500);
 });
