@@ -22,6 +22,8 @@ const FAULT_MS = 12_000;
 /** After the last fault, the cluster has this long to serve all keys again. It covers the time limit of a call, ms. */
 const RECOVERY_MS = 25_000;
 const CALM_MS = 3_000;
+/** The signals of a stop of all workers arrive within one of these times, ms. */
+const SIGNALS_WITHIN_MS = [1, 20, 200, 1_000];
 /** No call may take longer, even if its caller is stalled meanwhile, ms. */
 const LONGEST_CALL_MS = 20_000 + 2 * FAULT_MS;
 
@@ -85,7 +87,7 @@ class CallPlay {
     const untilMs = world.nowMs;
     await world.pause(CALM_MS);
     this.#checkProgress(calmFromMs, untilMs);
-    await Promise.all(this.#pods.map(({ worker }) => worker.close()));
+    await this.#stopAll();
     for (const host of [...NODES, 'operator']) machines.kill(host);
     this.site.ledger.check(this.site.store);
   }
@@ -101,6 +103,23 @@ class CallPlay {
     const failed = calm.find(({ end }) => end?.code !== 'answered');
     if (failed !== undefined || calm.length === 0)
       throw new Error(`unserved: a call has failed without a fault: ${JSON.stringify(failed)}`);
+  }
+
+  /** Stops all workers under traffic. Each handler that has begun must finish its calls. */
+  async #stopAll(): Promise<void> {
+    const [world, { random, ledger }] = [this.#world, this.site];
+    const [first, withinMs] = [ledger.entries.length, random.pick(SIGNALS_WITHIN_MS)];
+    this.#isCalling = true;
+    world.guard(this.#keepCalling());
+    await world.pause(CALM_MS);
+    await Promise.all(
+      this.#pods.map(({ worker }) => world.pause(random.below(withinMs)).then(() => worker.close())),
+    );
+    this.#isCalling = false;
+    await world.pause(CALM_MS);
+    const cut = ledger.entries.slice(first).find(({ begun, end }) => begun > 0 && end?.code !== 'answered');
+    if (cut !== undefined)
+      throw new Error(`unserved: the stop of all workers has cut a call off: ${JSON.stringify(cut)}`);
   }
 
   async #keepCalling(): Promise<void> {

@@ -1351,6 +1351,20 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     ],
   },
   {
+    name: 'idle-worker-leaves-first',
+    fault: 'in a stop of all workers, an idle one leaves while the handlers of others still call it',
+    target: 'server',
+    seeds: 30,
+    only: 'callTroubles',
+    edits: [
+      {
+        file: 'src/client/worker/shards.ts',
+        find: 'othersMayCall() || this.mayCall',
+        replace: 'this.mayCall',
+      },
+    ],
+  },
+  {
     name: 'hand-over-awaits-turn',
     fault: 'a leaving shard refuses a call that has the turn for which its own work waits',
     target: 'server',

@@ -9,22 +9,35 @@ import { mayHaveBegun } from '../begun.ts';
 import { checkOptions } from '../connecting/option-checks.ts';
 import { UPGRADE_RULES } from '../http/options.ts';
 import { shardOf, parseResource } from '../keys.ts';
-import type { Target } from '../router/routes.ts';
+import type { Caller, Target } from '../router/routes.ts';
 import type { Owners } from '../worker/owners.ts';
 import type { WorkerSession } from '../worker/session.ts';
 import { withTicket } from '../worker/tickets.ts';
 import { Inbox } from './inbox.ts';
 import { watchForLinks } from './link-reception.ts';
 import { Links } from './links.ts';
-import { decodeError, deniesBeginning, errorReply, noHandler, type Call, type Reply } from './messages.ts';
+import {
+  decodeError,
+  deniesBeginning,
+  errorReply,
+  MAY_CALL,
+  noHandler,
+  notBegun,
+  type Call,
+  type Reply,
+} from './messages.ts';
 import { OpenCalls } from './open-calls.ts';
 import { CALL_LIMITS, type CallOptions } from './options.ts';
+import { OtherWorkers } from './other-workers.ts';
+import { Pace } from './pace.ts';
 import { inSpan, traceHeaders } from './traces.ts';
 import { decodeValue, encodeValue } from './values.ts';
 
 /** The longest time limit, which is that of a timer, ms. */
 const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 const RECHECK_MS = 20;
+/** How long a worker has to say whether it may still call, ms. */
+const QUESTION_MS = 1_000;
 
 /** One call on its way through its attempts. */
 interface Journey<Name> {
@@ -32,6 +45,7 @@ interface Journey<Name> {
   readonly call: Call;
   readonly options: CallOptions;
   readonly endMs: number;
+  readonly pace: Pace;
   /** Whether the handler may have begun in an attempt that has failed. */
   mayHaveBegun: boolean;
 }
@@ -44,6 +58,8 @@ export class Calls<Name extends string, State> {
   readonly #links: Links;
   /** The resources that have a handler. */
   readonly #resources = new Map<string, { key: string; shards: number; open: OpenCalls }>();
+  /** The pace of each depth of calls, so that the calls of handlers do not wait behind the rush that has led to them. */
+  readonly #paces: Pace[] = [];
   /** The agent of `serve`, for the calls that name none. */
   #agent: Agent | undefined;
   /** The calls that have not ended. */
@@ -59,7 +75,8 @@ export class Calls<Name extends string, State> {
       address: options.address ?? '',
       clock: connecting.clock,
       owners,
-      take: (call, waitMs) => this.#inbox.take(call, waitMs),
+      take: (call, waitMs, lane) => this.#inbox.take(call, waitMs, lane),
+      mayCall: () => session.mayStillCall,
       onReached: () => monitor.requests.hopReceived(),
       onMissed: (owner) => monitor.requests.hopFailed(owner),
     });
@@ -68,6 +85,12 @@ export class Calls<Name extends string, State> {
       if (options.onCall?.[name] !== undefined)
         this.#resources.set(name, { key, shards, open: new OpenCalls() });
     }
+    const others = new OtherWorkers({
+      clock: connecting.clock,
+      list: () => owners.routes.callersOf(owners.resources).filter((worker) => !owners.isSelf(worker)),
+      ask: (worker) => this.#askIfMayCall(worker),
+    });
+    session.othersMayCall = () => others.mayCall();
     owners.watch();
     unawaited(session.stopped.then(() => this.#links.workerStopped()));
   }
@@ -112,12 +135,17 @@ export class Calls<Name extends string, State> {
     const endMs = connecting.clock.now() + Math.min(timeoutMs, MAX_TIMEOUT_MS);
     const shard = shardOf(key, table.shards);
     const json = encodeValue(message, 'call: the message', Buffer.byteLength(key));
-    const end = table.open.begin(shard, Buffer.byteLength(json) + Buffer.byteLength(key));
+    const bytes = Buffer.byteLength(json) + Buffer.byteLength(key);
+    const end = table.open.begin(shard, bytes);
     const send = (): Promise<unknown> =>
       withTicket(async (ticket) => {
         if (ticket !== undefined && ticket.depth >= CALL_LIMITS.depth) throw tooDeep();
         const call = { resource: table.key, key, json, ordered, maxQueued, ticket, trace: traceHeaders() };
-        return this.#send({ resource, call, options, endMs, mayHaveBegun: false });
+        const pace = (this.#paces[ticket?.depth ?? 0] ??= new Pace(connecting.clock));
+        const turn = pace.enter(bytes);
+        if (turn !== null) await turn;
+        if (turn !== null && connecting.clock.now() >= endMs) throw notBegun('late');
+        return this.#send({ resource, call, options, endMs, pace, mayHaveBegun: false });
       });
     this.#open.add(send);
     try {
@@ -164,19 +192,33 @@ export class Calls<Name extends string, State> {
       return reply;
     } catch (error) {
       journey.mayHaveBegun ||= mayHaveBegun(error);
+      // The calls of a rush fail together if their owner dies.
+      await journey.pace.enter(0);
       throw error;
     }
   }
 
   /** @param target `null` stands for this worker. */
-  #deliver({ resource, call, options, endMs }: Journey<Name>, target: Target | null): Promise<Reply> {
+  #deliver({ resource, call: made, options, endMs }: Journey<Name>, target: Target | null): Promise<Reply> {
     const owners = this.#owners;
+    const { ticket } = made;
+    const call =
+      ticket && this.#session.isStopping ? { ...made, ticket: { ...ticket, isStopping: true } } : made;
     if (target === null || owners.isSelf(target) || this.#session.owns(resource, call.key) !== null)
       return this.#inbox.take(call, endMs - this.#session.connecting.clock.now());
     const hopKey = owners.routes.callKeyOf(target);
     if (hopKey === undefined) return Promise.resolve(errorReply(noHandler(target.leader, resource)));
     const link = this.#links.to(target, hopKey, options.agent ?? this.#agent);
     return owners.deliver(call.resource, target, link.deliveryOf(call, endMs));
+  }
+
+  async #askIfMayCall(worker: Caller): Promise<boolean> {
+    const link = this.#links.to(worker, this.#owners.routes.callKeyOf(worker) ?? '', this.#agent);
+    const [kind, json] = await link
+      .deliveryOf(MAY_CALL, this.#session.connecting.clock.now() + QUESTION_MS)
+      .run();
+    if (kind !== 'answer') throw decodeError(json);
+    return decodeValue(json) === true;
   }
 }
 

@@ -1,17 +1,18 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { EvenkeelError } from '../../errors.ts';
-import { Queue } from '../../platform/queue.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import { outcomeUnknown, tooLate } from '../begun.ts';
 import { parseResource } from '../keys.ts';
 import { runInTime } from '../worker/run-in-time.ts';
 import type { ScopedWork } from '../worker/scopes.ts';
 import type { WorkerSession } from '../worker/session.ts';
+import { Lane, type Waiting } from './lane.ts';
 import {
   deniesBeginning,
   encodeError,
   errorReply,
   noHandler,
+  notBegun,
   refusal,
   type Call,
   type Reply,
@@ -22,53 +23,58 @@ import { decodeValue, encodeValue } from './values.ts';
 /** How many calls begin in one turn of the event loop, and for how long. A rush would otherwise keep heartbeats out. */
 const TURN = { calls: 64, ms: 5 };
 
-const NOT_BEGUN = {
-  late: "the call has waited in vain for its shard's onActivate, or for its key's turn",
-  queue_full: 'the queue of this key is full (maxQueued)',
-};
-
-interface Waiting {
-  readonly call: Call;
-  readonly endMs: number;
-  /** Only its first call counts. */
-  readonly reply: (reply: Reply) => void;
-}
-
 /** The owner's end of calls, local and remote. It runs each call's handler, and replies by the call's time limit. */
 export class Inbox<Name extends string, State> {
   readonly #session: WorkerSession<Name, State>;
   /** The program's name for each resource, by the resource's key. */
   readonly #names: ReadonlyMap<string, Name>;
-  /** A turn of the event loop is scheduled exactly while this is not empty. */
-  readonly #waiting = new Queue<Waiting>();
+  readonly #ownLane: Lane;
+  /** The lanes whose next call may be able to begin. They take turns, so one caller's rush does not delay the others. */
+  readonly #due = new Set<Lane>();
+  #isTurnDue = false;
   /** A handler must not see the async context of its caller, which it would have only if the key is local. */
   readonly #inOwnContext = AsyncLocalStorage.snapshot();
 
   constructor(session: WorkerSession<Name, State>) {
     this.#session = session;
+    this.#ownLane = new Lane(session.connecting.clock, null);
     const names = Object.keys(session.options.resources) as Name[];
     this.#names = new Map(names.map((name) => [parseResource(name).key, name]));
   }
 
   /** Resolves with the reply within `waitMs`, and never rejects. The handler begins in a later turn of the event loop. */
-  take(call: Call, waitMs: number): Promise<Reply> {
-    const { clock } = this.#session.connecting;
+  take(call: Call, waitMs: number, lane = this.#ownLane): Promise<Reply> {
     return new Promise((reply) => {
-      this.#waiting.push({ call, endMs: clock.now() + waitMs, reply });
-      if (this.#waiting.size === 1) clock.defer(() => this.#inOwnContext(() => this.#turn()));
+      lane.add({ call, endMs: this.#session.connecting.clock.now() + waitMs, reply });
+      this.#schedule(lane);
     });
+  }
+
+  #schedule(lane: Lane): void {
+    this.#due.add(lane);
+    if (this.#isTurnDue) return;
+    this.#isTurnDue = true;
+    this.#session.connecting.clock.defer(() => this.#inOwnContext(() => this.#turn()));
   }
 
   #turn(): void {
     const { clock } = this.#session.connecting;
     const endMs = clock.now() + TURN.ms;
-    // A call stays in the queue while its handler begins, so that a call which that handler makes schedules no second turn.
-    for (let left = Math.min(this.#waiting.size, TURN.calls); left > 0 && clock.now() < endMs; left--) {
-      const waiting = this.#waiting.at(0)!;
+    let left = Math.min(
+      TURN.calls,
+      this.#due.values().reduce((sum, { size }) => sum + size, 0),
+    );
+    for (const lane of this.#due) {
+      if (lane.size > 0 && (left === 0 || clock.now() >= endMs)) break;
+      this.#due.delete(lane);
+      const waiting = lane.next(() => this.#schedule(lane));
+      if (waiting === undefined) continue;
+      left--;
+      if (lane.size > 0) this.#due.add(lane);
       unawaited(this.#run(waiting).then(waiting.reply, (thrown) => waiting.reply(errorReply(thrown))));
-      this.#waiting.shift();
     }
-    if (this.#waiting.size > 0) clock.defer(() => this.#turn());
+    this.#isTurnDue = this.#due.size > 0;
+    if (this.#isTurnDue) clock.defer(() => this.#turn());
   }
 
   async #run(waiting: Waiting): Promise<Reply> {
@@ -85,8 +91,7 @@ export class Inbox<Name extends string, State> {
         ? 'late'
         : await runInTime(this.#session, { resource, key, work, admission: call, endMs });
     if (typeof outcome === 'object') return ['answer', outcome.value ?? ''];
-    if (outcome !== 'not_owner')
-      throw new EvenkeelError('unavailable', NOT_BEGUN[outcome], { reason: outcome });
+    if (outcome !== 'not_owner') throw notBegun(outcome);
     monitor.requestRefused();
     return refusal(`worker ${options.id} does not own the key`, this.#session.ownerOf(resource, key));
   }

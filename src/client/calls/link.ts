@@ -2,12 +2,15 @@ import { EvenkeelError } from '../../errors.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { CLOSE } from '../../platform/net/close-codes.ts';
 import type { WebSocket } from '../../platform/net/ws.ts';
+import { Queue } from '../../platform/queue.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import { SILENCE_MS, type Delivery } from '../worker/owners.ts';
 import { lastTicketNumber, noteTicketNumber } from '../worker/tickets.ts';
+import { Lane } from './lane.ts';
 import { parseFrame, type Call, type Frame, type Reply, type SentCall, type SentReply } from './messages.ts';
 import { CALL_LIMITS } from './options.ts';
+import { Outbox } from './outbox.ts';
 
 /** A frame takes no further call or reply once it has this many characters. */
 const FULL_FRAME = 256 * 1024;
@@ -25,7 +28,7 @@ interface LinkOptions {
   /** The other worker, for messages. */
   readonly peer: string;
   /** Answers a call of the other worker. It never rejects. */
-  readonly take: (call: Call, waitMs: number) => Promise<Reply>;
+  readonly take: (call: Call, waitMs: number, lane: Lane) => Promise<Reply>;
   /** Called once the link takes no further calls. */
   readonly onSpent: () => void;
   /** Called once its socket has closed, or will never open. */
@@ -55,10 +58,16 @@ export class Link {
   readonly #options: LinkOptions;
   readonly #open = new Map<number, Open>();
   readonly #timer: ResettableTimer;
+  /** The calls of the other worker that have not begun, by their depth. */
+  readonly #lanes = new Map<number, Lane>();
+  readonly #onPong: (() => void)[] = [];
+  readonly #unsent = new Queue<Open>();
   #socket: WebSocket | null = null;
+  #outbox: Outbox | null = null;
   #phase: 'connecting' | 'open' | 'closed' = 'connecting';
-  #unsent: Open[] = [];
+  /** The replies for the next frame, and their size in characters. */
   #replies: SentReply[] = [];
+  #replySize = 0;
   #lastId = 0;
   /** How many calls of the other worker have no reply yet. */
   #answering = 0;
@@ -89,12 +98,22 @@ export class Link {
   opened(socket: WebSocket): void {
     this.#socket = socket;
     this.#phase = 'open';
+    this.#outbox = new Outbox(socket, {
+      clock: this.#options.clock,
+      onRead: () => {
+        for (const lane of this.#lanes.values()) lane.wake();
+        if (this.#unsent.size > 0) this.#flushSoon();
+      },
+      onStalled: () => socket.terminate(),
+    });
+    socket.on('pong', () => this.#onPong.splice(0).forEach((onPong) => onPong()));
     socket.on('message', (data: Buffer) => this.#read(data.toString()));
     // The event `close` follows an error.
     socket.on('error', () => {});
     socket.once('close', (code) => {
       this.#timer.clear();
       this.#socket = null;
+      this.#outbox?.drop();
       this.fail('the connection has closed', { hasAnsweredAll: code === CLOSE.allAnswered });
     });
     this.#closeIfUnused();
@@ -188,11 +207,26 @@ export class Link {
 
   async #answer(id: number, call: Call, waitMs: number): Promise<void> {
     this.#answering++;
-    const reply = await this.#options.take(call, waitMs);
+    const reply = await this.#options.take(call, waitMs, this.#laneOf(call));
     this.#answering--;
+    if (this.#phase !== 'open') return;
     this.#hasReplied = true;
     this.#replies.push([id, ...reply]);
+    this.#replySize += OVERHEAD + reply[1].length;
+    if (this.#replySize >= FULL_FRAME) this.#write([], 0);
     this.#flushSoon();
+  }
+
+  #laneOf({ ticket }: Call): Lane {
+    const create = (): Lane =>
+      new Lane(this.#options.clock, {
+        unreadBytes: () => this.#outbox!.replyBytes,
+        ping: (onPong) => {
+          this.#onPong.push(onPong);
+          this.#socket?.ping();
+        },
+      });
+    return this.#lanes.getOrInsertComputed(ticket?.depth ?? 0, create);
   }
 
   #flushSoon(): void {
@@ -210,24 +244,27 @@ export class Link {
     // Once the other end has begun to close, nothing is sent, and so the calls that wait are known not to have begun.
     if (socket.readyState !== socket.OPEN) return;
     const nowMs = this.#options.clock.now();
-    let [calls, replies, size]: [SentCall[], SentReply[], number] = [[], [], 0];
-    const write = (): void => {
-      socket.send(JSON.stringify([lastTicketNumber(), calls, replies] satisfies Frame));
-      [calls, replies, size] = [[], [], 0];
-    };
-    for (const reply of this.#replies) {
-      replies.push(reply);
-      if ((size += OVERHEAD + reply[2].length) >= FULL_FRAME) write();
-    }
-    for (const open of this.#unsent) {
+    let [calls, size]: [SentCall[], number] = [[], 0];
+    while (this.#unsent.size > 0 && this.#outbox!.takesCalls) {
+      const open = this.#unsent.shift()!;
       const { id, call, endMs } = open;
       if (!this.#open.has(id)) continue;
       open.isSent = true;
       calls.push([id, Math.ceil(endMs - nowMs), call]);
-      if ((size += OVERHEAD + call.key.length + call.json.length) >= FULL_FRAME) write();
+      size += OVERHEAD + call.key.length + call.json.length;
+      if (size + this.#replySize < FULL_FRAME) continue;
+      this.#write(calls, size);
+      [calls, size] = [[], 0];
     }
-    if (size > 0) write();
-    [this.#replies, this.#unsent] = [[], []];
+    if (size + this.#replySize > 0) this.#write(calls, size);
+  }
+
+  /** Makes a frame of these calls and the replies that have gathered. */
+  #write(calls: readonly SentCall[], callSize: number): void {
+    const frame: Frame = [lastTicketNumber(), calls, this.#replies];
+    const replyPart = this.#replySize / (this.#replySize + callSize);
+    [this.#replies, this.#replySize] = [[], 0];
+    this.#outbox!.add(JSON.stringify(frame), replyPart);
   }
 
   #closeIfUnused(): void {
@@ -244,6 +281,7 @@ export class Link {
     if (this.#phase === 'closed') return;
     this.#end();
     if (socket === null) return this.onAbandoned();
+    this.#outbox?.end();
     socket.close(code);
     this.#timer.set(() => socket.terminate(), CLOSE_MS);
   }
@@ -251,6 +289,7 @@ export class Link {
   #end(): void {
     if (this.#phase === 'closed') return;
     this.#phase = 'closed';
+    for (const lane of this.#lanes.values()) lane.close();
     this.#options.onSpent();
   }
 }

@@ -9,11 +9,12 @@ import { answer, ANSWERS, callerOfUpgrade } from '../http/caller.ts';
 import { CALLER_HEADER, REFUSED_BY_HEADER } from '../http/headers.ts';
 import { isTokenOf, ownHopKey, trust } from '../http/hop-keys.ts';
 import { parseProof, prove } from '../http/hop-proof.ts';
-import type { Target } from '../router/routes.ts';
+import type { Caller } from '../router/routes.ts';
 import type { Owners } from '../worker/owners.ts';
+import type { Lane } from './lane.ts';
 import { acceptLinks, LINK_HEADER } from './link-reception.ts';
 import { Link, MAX_FRAME_BYTES } from './link.ts';
-import { refusal, type Call, type Reply } from './messages.ts';
+import { MAY_CALL, refusal, type Call, type Reply } from './messages.ts';
 
 const SUBPROTOCOL = 'evenkeel.calls.1';
 const PATH = '/evenkeel-calls';
@@ -27,7 +28,9 @@ interface LinksOptions {
   readonly address: string;
   readonly clock: Clock;
   readonly owners: Owners;
-  readonly take: (call: Call, waitMs: number) => Promise<Reply>;
+  readonly take: (call: Call, waitMs: number, lane: Lane) => Promise<Reply>;
+  /** Returns this worker's answer to `MAY_CALL`. */
+  readonly mayCall: () => boolean;
   /** Called for each call that arrives. Its sender has then reached this worker at its address. */
   readonly onReached: () => void;
   /** Called for each call that could not reach an owner at its address. */
@@ -70,7 +73,7 @@ export class Links {
   }
 
   /** Returns the link to an owner, and dials it if there is none. */
-  to(target: Target, hopKey: string, agent: Agent | undefined): Link {
+  to(target: Caller, hopKey: string, agent: Agent | undefined): Link {
     const peer = { id: target.leader, hopKey };
     return this.#current.get(nameOf(peer)) ?? this.#dial(peer, target, agent);
   }
@@ -87,7 +90,7 @@ export class Links {
     return this.#all.values().some((link) => link.isClosing);
   }
 
-  #dial(peer: Peer, target: Target, agent: Agent | undefined): Link {
+  #dial(peer: Peer, target: Caller, agent: Agent | undefined): Link {
     const { id, clock, owners, onMissed } = this.#options;
     const { protocol, hostname, port } = owners.originOf(target);
     const host = `${isIPv6(hostname) ? `[${hostname}]` : hostname}:${port}`;
@@ -160,16 +163,17 @@ export class Links {
   }
 
   #add(peer: Peer, hasServerClosed = (): boolean => false): Link {
-    const { clock, owners, take, onReached } = this.#options;
+    const { clock, owners, take, mayCall, onReached } = this.#options;
     const link: Link = new Link({
       clock,
       peer: `worker ${peer.id}`,
-      async take(call, waitMs) {
+      async take(call, waitMs, lane) {
+        if (call.resource === MAY_CALL.resource) return ['answer', String(mayCall())];
         if (hasServerClosed()) return refusal("the owner's server is closing");
         if (!owners.knows(peer.hopKey, [call.resource]))
           return refusal('the owner does not know the caller as a worker of this resource');
         onReached();
-        return take(call, waitMs);
+        return take(call, waitMs, lane);
       },
       onSpent: () => {
         for (const links of [this.#current, this.#offered])

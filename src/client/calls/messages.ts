@@ -9,6 +9,11 @@ import { encodeValue, withoutBadFields } from './values.ts';
 /** The longest message, code or stack of an error that a caller gets, in characters. */
 const MAX_ERROR_TEXT = 8_192;
 
+const NOT_BEGUN = {
+  late: "the call has waited in vain for its shard's onActivate, for its key's turn, or behind other calls",
+  queue_full: 'the queue of this key is full (maxQueued)',
+};
+
 export interface Call {
   /** The key of the resource. */
   readonly resource: string;
@@ -19,6 +24,9 @@ export interface Call {
   readonly ticket?: Ticket | undefined;
   readonly trace?: TraceHeaders | undefined;
 }
+
+/** Asks a worker whether it stops, and has work that may still make calls. It names no resource, so a release without it refuses it. */
+export const MAY_CALL: Call = { resource: '', key: '', json: '' };
 
 /**
  * An owner's reply, with the answer or the error as JSON. An `error` is final. After `elsewhere`, the key has or will get
@@ -102,6 +110,10 @@ function isReply([id, kind, json]: SentReply): boolean {
 export function refusal(message: string, owner: Owner | null = null): Reply {
   const data = { reason: 'not_owner', ...(owner && { owner }) };
   return ['elsewhere', encodeError({ name: 'EvenkeelError', code: 'unavailable', message, data })];
+}
+
+export function notBegun(reason: keyof typeof NOT_BEGUN): EvenkeelError {
+  return new EvenkeelError('unavailable', NOT_BEGUN[reason], { reason });
 }
 
 export function errorReply(thrown: unknown): Reply {

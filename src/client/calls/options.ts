@@ -6,6 +6,10 @@ export const CALL_LIMITS = {
   /** The calls that one worker may have open to one shard, and the size of their messages together. */
   open: 10_000,
   openBytes: 64 * 2 ** 20,
+  /** The answers that another worker has not read, with those expected for it, beyond which its calls wait. */
+  unreadBytes: 32 * 2 ** 20,
+  /** The unread answers beyond which a worker that has stopped reading loses its link. Running handlers can add that much. */
+  unreadBytesAtMost: 128 * 2 ** 20,
   /** How many handlers may call each other in a row. It ends a circle that no time limit would, since each call has its own. */
   depth: 64,
 } as const;

@@ -48,6 +48,9 @@ export interface Follower extends Pick<Target, 'address' | 'addresses'> {
   readonly copyAddress?: string;
 }
 
+/** A worker that makes and takes calls. */
+export type Caller = Pick<Target, 'leader' | 'address' | 'addresses'>;
+
 type Copies = Pick<WatchedAssignment, 'inSync' | 'copyAddresses'>;
 
 /** A broker as routes need it. All shards that the broker leads share one such object. */
@@ -131,9 +134,16 @@ export class Routes {
   }
 
   /** Like `hopKeyOf`, but `undefined` for a worker that takes no calls. */
-  callKeyOf({ leader }: Target): string | undefined {
+  callKeyOf({ leader }: Caller): string | undefined {
     const worker = this.#brokers.get(leader)?.current;
     return worker?.takesCalls === true ? worker.hopKey : undefined;
+  }
+
+  /** Returns the running workers that can call a key of one of these resources. */
+  callersOf(resources: readonly string[]): Caller[] {
+    return [...this.#brokers.values()]
+      .flatMap(({ current }) => (current?.presence === 'up' && current.takesCalls ? current : []))
+      .filter((worker) => resources.some((resource) => worker.resources?.has(resource)));
   }
 
   /** Whether a worker of the resource has registered the key. */

@@ -5,7 +5,7 @@ import { MAX_TRUSTED } from '../http/hop-keys.ts';
 import { parseOrigin, type Origin } from '../http/worker-address.ts';
 import { parseResource } from '../keys.ts';
 import { RouteWatch } from '../router/route-watch.ts';
-import type { Routes, Target } from '../router/routes.ts';
+import type { Caller, Routes, Target } from '../router/routes.ts';
 import { Sending, type SendHost } from '../router/send.ts';
 import type { WorkerSession } from './session.ts';
 
@@ -60,7 +60,7 @@ export class Owners {
     unawaited(session.stopped.then(() => this.#closeIfDone()));
   }
 
-  /** The routes. They may be read only during `send`. */
+  /** The routes. They may be read only during `send`, or before the worker has stopped. */
   get routes(): Routes {
     return this.#open().watch.routes;
   }
@@ -84,12 +84,12 @@ export class Owners {
     return resources.some((resource) => found.includes(resource));
   }
 
-  isSelf({ leader, address }: Target): boolean {
+  isSelf({ leader, address }: Caller): boolean {
     return leader === this.#session.options.id && address === this.#session.options.address;
   }
 
   /** @throws {EvenkeelError} `unavailable` */
-  originOf({ leader, address, addresses }: Target): Origin {
+  originOf({ leader, address, addresses }: Caller): Origin {
     const origin = this.#origins.get(addresses) ?? parseOrigin(address);
     if (origin === null) throw new EvenkeelError('unavailable', `${leader} has registered no HTTP address`);
     this.#origins.set(addresses, origin);

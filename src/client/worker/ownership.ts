@@ -108,6 +108,7 @@ export class Ownership<Name extends string, State> implements RequestScope {
   /** How many calls of `state.use` work on a value that must be saved. */
   #uses = 0;
   #awaitsRequests = true;
+  #awaitsOthers = false;
   #isActivated = false;
   #hasOnlySaves = false;
   #drainingAtMs = 0;
@@ -139,6 +140,10 @@ export class Ownership<Name extends string, State> implements RequestScope {
   /** Whether the shard has work under way that may still call another key. */
   get mayCall(): boolean {
     return this.#tickets?.isIdle === false && !this.#serving.isAborted;
+  }
+
+  get savesOnlyAtEnd(): boolean {
+    return this.#host.handlers.onDeactivate !== undefined && this.#wholeState === undefined;
   }
 
   get isSaving(): boolean {
@@ -195,7 +200,8 @@ export class Ownership<Name extends string, State> implements RequestScope {
   /** Whether the shard is leaving, and still takes a call with this ticket. */
   takes(ticket: Ticket | undefined): boolean {
     const awaitsWork = this.#phase === 'draining' && this.#isActivated && !this.#serving.isAborted;
-    return awaitsWork && ticket !== undefined && this.#tickets?.takes(ticket) === true;
+    if (!awaitsWork || ticket === undefined) return false;
+    return (this.#awaitsOthers && ticket.isStopping === true) || this.#tickets?.takes(ticket) === true;
   }
 
   /** Runs a request once the shard is active. Returns `null`, without a call of `work`, if the ownership ends first. */
@@ -255,10 +261,13 @@ export class Ownership<Name extends string, State> implements RequestScope {
     };
   }
 
-  /** Like `hold`, for the work of other shards. The wait takes nothing from an idle shard's time to save. */
+  /** Like `hold`, for the work of other shards. The keys are saved meanwhile, and the wait takes nothing from an idle shard's time to save. */
   awaitOthers(): () => void {
     const release = this.hold();
+    this.#awaitsOthers = true;
+    for (const keys of this.heldKeys) keys.saveChanges();
     return () => {
+      this.#awaitsOthers = false;
       if (this.#phase === 'draining' && !this.mayCall) this.#drainingAtMs = this.#host.clock.now();
       release();
     };

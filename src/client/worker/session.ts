@@ -81,6 +81,8 @@ export class WorkerSession<Name extends string, State> {
   addressConflict: EvenkeelError | null = null;
   /** Called when the program's `check` begins to fail. */
   onCheckFails = (): void => {};
+  /** Returns whether the work of another stopping worker may still call a key. */
+  othersMayCall = (): boolean => false;
   readonly #loads: LoadReporter;
   /**
    * Whether the program has ever called `addLoad`. A worker that measures nothing must not report its shards
@@ -174,6 +176,7 @@ export class WorkerSession<Name extends string, State> {
       monitor: this.monitor,
       onLeaseOver: () => this.#update('all'),
       isLeaseEnding: () => this.#reserveTimer.isSet && this.#client.hasLease(),
+      othersMayCall: () => this.othersMayCall(),
     });
     this.#loads = new LoadReporter({
       clock: this.connecting.clock,
@@ -195,6 +198,15 @@ export class WorkerSession<Name extends string, State> {
   get isReady(): boolean {
     const isRefused = this.#trouble?.retriable === false && this.state === 'withoutLease';
     return this.#phase.name === 'member' && !isRefused && this.#readiness.isReady;
+  }
+
+  get isStopping(): boolean {
+    return this.state === 'closing' || this.state === 'stopped';
+  }
+
+  /** Whether the worker is stopping, and still has or admits work that may call a key. */
+  get mayStillCall(): boolean {
+    return this.#phase.name === 'closing' || (this.#phase.name === 'quiescing' && this.#shards.mayCall);
   }
 
   get failoverMs(): number {
@@ -320,7 +332,7 @@ export class WorkerSession<Name extends string, State> {
       const left = isOverdue ? this.shards().length : 0;
       if (left > 0) this.monitor.report(cutShort(left, timeoutMs));
       this.#quiesce({ isUrgent: !this.#client.isReady });
-      return this.#shards.isIdle || clock.now() >= lastSaveAtMs;
+      return (this.#shards.isIdle && !this.#shards.awaitsCalls) || clock.now() >= lastSaveAtMs;
     };
     this.#shards.close(lastSaveAtMs, timeoutMs - departMs);
     this.#enter('closing');

@@ -83,6 +83,10 @@ export class ShardRunner<Name extends string, State> {
     return this.#ownership === null && this.#saver === null && !this.keepsKeys;
   }
 
+  get mayCall(): boolean {
+    return this.#ownership?.mayCall === true;
+  }
+
   /** Whether values of `stateByKey` are left from an ownership that was interrupted. */
   get keepsKeys(): boolean {
     return !this.#kept.isEmpty;

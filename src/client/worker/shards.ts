@@ -19,7 +19,7 @@ import { Exclusivity } from './exclusivity.ts';
 import { KeyLoadTracker } from './keys/key-loads.ts';
 import type { PendingSaves } from './keys/key-scope.ts';
 import { unsavedReport } from './keys/unsaved-report.ts';
-import { leaveTogether } from './leave-together.ts';
+import { LeaveTogether } from './leave-together.ts';
 import type { OwnedShard, WorkerResource } from './options.ts';
 import type { Ownership, OwnershipHost } from './ownership.ts';
 import { Preparations } from './preparations.ts';
@@ -47,6 +47,8 @@ interface ShardsOptions<Name extends string, State> extends Omit<
   readonly onLeaseOver: () => void;
   /** Whether the lease is no longer being renewed, but enough of it is left to end shards gracefully. */
   readonly isLeaseEnding: () => boolean;
+  /** Whether the work of another stopping worker may still call a key. */
+  readonly othersMayCall: () => boolean;
 }
 
 /** What the worker may do with the rows of its view. */
@@ -84,6 +86,7 @@ export class WorkerShards<Name extends string, State> {
   readonly #starts: StartQueue;
   readonly #saves: SaveRecord;
   #departure: Departure | null = null;
+  #together: LeaveTogether | null = null;
   #permission: Permission = 'outdated';
   #isClosing = false;
   #isQuiescing = false;
@@ -135,6 +138,16 @@ export class WorkerShards<Name extends string, State> {
       this.#options.monitor.openOwnerships === 0 &&
       ![...this.#runners.values()].some((runner) => runner.keepsKeys && runner.hasUnsaved)
     );
+  }
+
+  /** Whether any shard has work under way that may still call a key. */
+  get mayCall(): boolean {
+    return this.#runners.values().some(({ mayCall }) => mayCall);
+  }
+
+  /** Whether the worker keeps its shards for the calls of running work. */
+  get awaitsCalls(): boolean {
+    return this.#together?.isOver === false;
   }
 
   /** Resolves once `isIdle` holds, and late saves have had their time. Only one caller may wait at a time. */
@@ -273,14 +286,15 @@ export class WorkerShards<Name extends string, State> {
 
   /**
    * Stops loading the shards that arrive from now on, since they will soon move on. A worker with `onPrepare`
-   * still loads them, because their next move may take long.
+   * still loads them, because their next move may take long. So does one with `onCall`, because running handlers may
+   * call them, and no other worker may be left.
    *
    * @param endMs When the keys that are still unsaved will be given up.
    * @param stayMs How long the shards may stay while their keys are saved.
    */
   close(endMs: number, stayMs: number): void {
     const { clock, client, handlers } = this.#options;
-    this.#isClosing = this.#preparations === null;
+    this.#isClosing = this.#preparations === null && handlers.onCall === undefined;
     if (handlers.onDeactivate === undefined) return;
     this.#saves.noteStop(endMs);
     this.#departure = new Departure({
@@ -294,21 +308,38 @@ export class WorkerShards<Name extends string, State> {
   }
 
   /**
-   * Ends every ownership gracefully, and begins no new one.
+   * Ends every ownership gracefully. It begins a new one only for the calls of running work.
    *
-   * @param isUrgent Whether the saves need what is left of the lease, so that no shard may wait for the calls of another.
+   * @param isUrgent Whether the saves need what is left of the lease, so that none may wait for calls.
    */
   quiesce({ isUrgent }: { readonly isUrgent: boolean }): void {
     if (this.#isQuiescing) return;
     this.#isQuiescing = true;
     this.#departure?.stop();
-    const owned = [...this.#runners.values()].flatMap(({ ownership }) => ownership ?? []);
-    if (!isUrgent) leaveTogether(owned, this.#options.clock, this.#options.handOverMs);
+    const { id, clock, client, handOverMs, handlers, othersMayCall } = this.#options;
+    const hasShards = client.view.assignments
+      .values()
+      .some(({ leader, move }) => leader === id || move?.to === id);
+    if (hasShards && handlers.onCall !== undefined) {
+      this.#together = new LeaveTogether({
+        clock,
+        handOverMs,
+        isUrgent,
+        active: () =>
+          [...this.#runners].flatMap(([shard, { ownership }]) =>
+            ownership?.isActive === true ? [[shard, ownership] as const] : [],
+          ),
+        mayCall: () => othersMayCall() || this.mayCall,
+        onLeaving: (ids) => this.update(this.#permission, ids),
+      });
+      this.#together.review();
+    }
     this.update(this.#permission, 'all');
   }
 
   stop(): void {
     this.#departure?.stop();
+    this.#together?.stop();
   }
 
   /** Sends what could not be sent while the worker had no connection. */
@@ -355,7 +386,9 @@ export class WorkerShards<Name extends string, State> {
     const runner = this.#runners.get(id);
     runner?.noteLed(row, true);
     // A closing worker takes on no new ownership, but goes on with one that it has served before.
-    const mayStart = !this.#isQuiescing && (!this.#isClosing || runner?.hasServed(row.epoch) === true);
+    const mayStart = this.#isQuiescing
+      ? this.#together?.awaits(id) === true
+      : !this.#isClosing || runner?.hasServed(row.epoch) === true;
     if (row.state === 'active' && mayStart) this.#ensureRunner(row, table).serve(row.epoch);
     else runner?.serve(null);
   }

@@ -18,6 +18,8 @@ export interface Ticket {
   readonly depth: number;
   /** Whether any of the work that has led to this call has a key's turn. */
   readonly hasTurn: boolean;
+  /** Whether the caller's worker is stopping. A shard that has no next owner takes such a call whatever its number. */
+  readonly isStopping?: boolean;
 }
 
 /** A request, a call or a handler that a hand-over waits for. */

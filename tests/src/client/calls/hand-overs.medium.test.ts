@@ -146,6 +146,24 @@ it('the last worker finishes a call to an idle shard while it closes', async () 
   expect({ answer: await call, errors }).toEqual({ answer: 'answer', errors: [] });
 });
 
+it.each([0, 1_500])(
+  'when all workers stop, an idle one takes a call that a handler makes after %i ms',
+  async (ms) => {
+    const begun = barrier(2);
+    const { w1, w2, errors } = await startCallService(async (next, shard, worker) => {
+      if (next === null) return 'answer';
+      await begun();
+      await untilLeaving(shard);
+      await sleep(ms);
+      return worker.call('keys', next, null);
+    });
+    const call = w1.call('keys', OF_W1, OF_W2);
+    await begun();
+    await Promise.all([w1.close(), w2.close()]);
+    expect({ answer: await call, errors }).toEqual({ answer: 'answer', errors: [] });
+  },
+);
+
 it('at the last stop, an idle shard is saved although a slow handler still runs', async () => {
   const [begun, saved] = [barrier(2), Promise.withResolvers<void>()];
   let isLast = false;
