@@ -93,6 +93,8 @@ export class Lane {
     let hasReplied = false;
     this.#running++;
     round.running++;
+    // An answer speaks only for a rush like its own. Otherwise steady small calls would let any burst in.
+    const leastBytes = Math.min(GUESSED_BYTES, CALL_LIMITS.unreadBytes / (2 * (this.#running + this.size)));
     return {
       call,
       endMs,
@@ -102,7 +104,8 @@ export class Lane {
         this.#running--;
         round.running--;
         this.#round.hasAnswer = true;
-        this.#expectedBytes += WEIGHT * (Buffer.byteLength(given[1]) - this.#expectedBytes);
+        this.#expectedBytes +=
+          WEIGHT * (Math.max(leastBytes, Buffer.byteLength(given[1])) - this.#expectedBytes);
         this.wake();
         reply(given);
       },

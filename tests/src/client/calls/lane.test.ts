@@ -54,6 +54,15 @@ it('small answers let a burst in, and large ones keep it out, also after earlier
   expect(seen.begun).toHaveLength(33);
 });
 
+it('a trickle of small answers does not let a later burst in', async () => {
+  const { seen, add, answerAll } = rig({ reads: false });
+  add(1);
+  seen.begun.pop();
+  for (let n = 0; n < 200; n++) await (add(1), answerAll('1'));
+  add(5_000);
+  expect(seen.begun).toHaveLength(127);
+});
+
 it('unread answers hold all calls back until they are read', async () => {
   const { clock, seen, lane, add } = rig({ reads: true });
   seen.unreadBytes = 32 * MIB;
