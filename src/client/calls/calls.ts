@@ -12,7 +12,7 @@ import { shardOf, parseResource } from '../keys.ts';
 import type { Caller, Target } from '../router/routes.ts';
 import type { Owners } from '../worker/owners.ts';
 import type { WorkerSession } from '../worker/session.ts';
-import { withTicket } from '../worker/tickets.ts';
+import { withTicket, type Ticket } from '../worker/tickets.ts';
 import { Inbox } from './inbox.ts';
 import { watchForLinks } from './link-reception.ts';
 import { Links } from './links.ts';
@@ -38,6 +38,19 @@ const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 const RECHECK_MS = 20;
 /** How long a worker has to say whether it may still call, ms. */
 const QUESTION_MS = 1_000;
+
+const NO_OPTIONS: CallOptions = {};
+
+/** A call as the program has made it. */
+interface Order<Name> {
+  readonly resource: Name;
+  readonly key: string;
+  readonly json: string;
+  readonly options: CallOptions;
+  readonly endMs: number;
+  readonly shard: number;
+  readonly bytes: number;
+}
 
 /** One call on its way through its attempts. */
 interface Journey<Name> {
@@ -125,34 +138,64 @@ export class Calls<Name extends string, State> {
     while (holds() && clock.now() < endMs);
   }
 
-  async call(resource: Name, key: string, message: unknown, given?: CallOptions): Promise<unknown> {
+  /**
+   * A fan-out blocks the event loop for as long as this method takes for all its calls, and most of that is the memory that
+   * each keeps. So a call that must wait is one record and one promise, and this method is not `async`.
+   */
+  call(resource: Name, key: string, message: unknown, options?: CallOptions): Promise<unknown> {
+    try {
+      const order = this.#check(resource, key, message, options);
+      return withTicket((ticket) => this.#enter(order, ticket));
+    } catch (error) {
+      return Promise.reject(error as Error);
+    }
+  }
+
+  #check(resource: Name, key: string, message: unknown, given: CallOptions | undefined): Order<Name> {
     const { connecting, failoverMs } = this.#session;
     const table = this.#resources.get(resource);
     if (table === undefined) throw noOwnHandler(resource);
     if (given !== undefined) checkOptions('call', given, UPGRADE_RULES);
-    const options = given ?? {};
-    const { ordered, maxQueued, timeoutMs = deadlineFor(failoverMs) } = options;
-    const endMs = connecting.clock.now() + Math.min(timeoutMs, MAX_TIMEOUT_MS);
+    const options = given ?? NO_OPTIONS;
+    const endMs =
+      connecting.clock.now() + Math.min(options.timeoutMs ?? deadlineFor(failoverMs), MAX_TIMEOUT_MS);
     const shard = shardOf(key, table.shards);
-    const json = encodeValue(message, 'call: the message', Buffer.byteLength(key));
-    const bytes = Buffer.byteLength(json) + Buffer.byteLength(key);
-    const end = table.open.begin(shard, bytes);
-    const send = (): Promise<unknown> =>
-      withTicket(async (ticket) => {
+    const keyBytes = Buffer.byteLength(key);
+    const json = encodeValue(message, 'call: the message', keyBytes);
+    const bytes = Buffer.byteLength(json) + keyBytes;
+    table.open.begin(shard, bytes);
+    const order = { resource, key, json, options, endMs, shard, bytes };
+    this.#open.add(order);
+    return order;
+  }
+
+  #enter(order: Order<Name>, ticket: Ticket | undefined): Promise<unknown> {
+    const pace = (this.#paces[ticket?.depth ?? 0] ??= new Pace(this.#session.connecting.clock));
+    const turn = pace.enter(order.bytes);
+    return turn === null
+      ? this.#make(order, ticket, pace, false)
+      : turn.then(this.#make.bind(this, order, ticket, pace, true));
+  }
+
+  async #make(
+    order: Order<Name>,
+    ticket: Ticket | undefined,
+    pace: Pace,
+    hasWaited: boolean,
+  ): Promise<unknown> {
+    const { resource, key, json, options, endMs } = order;
+    const { ordered, maxQueued } = options;
+    const table = this.#resources.get(resource)!;
+    try {
+      return await inSpan({ kind: 'client', resource }, async () => {
         if (ticket !== undefined && ticket.depth >= CALL_LIMITS.depth) throw tooDeep();
+        if (hasWaited && this.#session.connecting.clock.now() >= endMs) throw notBegun('late');
         const call = { resource: table.key, key, json, ordered, maxQueued, ticket, trace: traceHeaders() };
-        const pace = (this.#paces[ticket?.depth ?? 0] ??= new Pace(connecting.clock));
-        const turn = pace.enter(bytes);
-        if (turn !== null) await turn;
-        if (turn !== null && connecting.clock.now() >= endMs) throw notBegun('late');
         return this.#send({ resource, call, options, endMs, pace, mayHaveBegun: false });
       });
-    this.#open.add(send);
-    try {
-      return await inSpan({ kind: 'client', resource }, send);
     } finally {
-      end();
-      this.#open.delete(send);
+      table.open.end(order.shard, order.bytes);
+      this.#open.delete(order);
     }
   }
 

@@ -6,11 +6,11 @@ export class OpenCalls {
   readonly #byShard = new Map<number, { calls: number; bytes: number }>();
 
   /**
-   * Counts a call, and returns a function that ends it.
+   * Counts a call until `end`.
    *
    * @throws {EvenkeelError} `unavailable`
    */
-  begin(shard: number, bytes: number): () => void {
+  begin(shard: number, bytes: number): void {
     const open = this.#byShard.get(shard) ?? { calls: 0, bytes: 0 };
     if (open.calls >= CALL_LIMITS.open || open.bytes + bytes > CALL_LIMITS.openBytes) {
       const message = `${open.calls} calls with ${open.bytes} bytes wait for the shard of this key already; this one has not begun`;
@@ -19,9 +19,11 @@ export class OpenCalls {
     this.#byShard.set(shard, open);
     open.calls++;
     open.bytes += bytes;
-    return () => {
-      open.calls--;
-      open.bytes -= bytes;
-    };
+  }
+
+  end(shard: number, bytes: number): void {
+    const open = this.#byShard.get(shard)!;
+    open.calls--;
+    open.bytes -= bytes;
   }
 }

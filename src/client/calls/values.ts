@@ -45,7 +45,7 @@ function stringify(value: unknown, what: string): string {
   let bad: ReturnType<typeof findBadValue>;
   try {
     bad = findBadValue(value, RULES);
-    if (bad === null) return (JSON.stringify(value) as string | undefined) ?? '';
+    if (bad === null) return JSON.stringify(value) ?? '';
   } catch (thrown) {
     throw refuse(describeThrown(thrown));
   }
