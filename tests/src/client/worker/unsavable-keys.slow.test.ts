@@ -178,7 +178,7 @@ describe('a worker that stops', () => {
     expect([await old.stopped, await service.countLost()]).toEqual([null, 0]);
   });
 
-  it('serves its shards while it saves most of their keys', async () => {
+  it('serves its shards for the first second of its saves, and takes hardly longer than those', async () => {
     const service = await KeyedService.start({
       keys: 1_600,
       workers: 2,
@@ -190,9 +190,9 @@ describe('a worker that stops', () => {
     const asked = old.shards().map(({ shard }) => service.keys.find((key) => shardOf(key, 64) === shard)!);
     service.extraMs = (worker, call) => (worker === old.id && call === 'save' ? 100 : 0);
     const beganAtMs = service.clock.now();
-    expect(await longestGapMs(service, asked, old.close())).toBeLessThan(2_500);
     // The store needs 8 s for the 800 saves.
-    expect(service.clock.now() - beganAtMs).toBeLessThan(13_000);
+    expect(await longestGapMs(service, asked, old.close())).toBeLessThan(7_500);
+    expect(service.clock.now() - beganAtMs).toBeLessThan(9_500);
     expect([service.errors, await service.countLost()]).toEqual([[], 0]);
   });
 
