@@ -44,7 +44,7 @@ it('transfers go through a deploy without an error, and through kill -9 with no 
   end.abort();
   await Promise.all(callers);
 
-  const pending = "SELECT 1 FROM evenkeel_documents WHERE data->'pending' <> '[]'";
+  const pending = "SELECT 1 FROM evenkeel_documents WHERE json_array_length(data->'pending') > 0";
   await until('the alarms', async () => (await pool.query(pending)).rowCount === 0, 120_000);
   const { rows } = await pool.query('SELECT data FROM evenkeel_documents');
   const booked = statuses.map(() => ({ debits: 0, credits: 0 }));
