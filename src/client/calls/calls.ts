@@ -147,7 +147,7 @@ export class Calls<Name extends string, State> {
       const order = this.#check(resource, key, message, options);
       return withTicket((ticket) => this.#enter(order, ticket));
     } catch (error) {
-      return Promise.reject(error as Error);
+      return Promise.reject(error);
     }
   }
 
