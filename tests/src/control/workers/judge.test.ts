@@ -157,7 +157,7 @@ it.each<[string, Case, string[]]>([
     [],
   ],
   ['a new release fails its requests', { workers: { a: V2 }, failsRequests: 'a' }, ['setMode a 3600000']],
-  ['it has a single shard', { workers: { b: V2 }, failsRequests: 'b' }, []],
+  ['it has a single shard', { workers: { b: V2 }, failsRequests: 'b' }, ['setMode b 3600000']],
   ['a third crash', { crashes: 'a', suspects: [suspect(0, 2)] }, []],
   ['a fourth crash', { crashes: 'a', suspects: [suspect(0, 3)] }, ['parkShard 0 10000']],
   ['another shard was in all four', { crashes: 'a', suspects: [suspect(0, 3), suspect(1, 3)] }, []],
