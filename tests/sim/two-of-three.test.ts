@@ -113,9 +113,8 @@ it('an eligible copy takes a lapsed witness if the engine of the leader fails fo
 describe('the copies that return to a leader which has restarted', () => {
   const keepers = (site) => site.ids.filter((id) => site.layer.keepsAside(id));
 
-  async function returnAll(site, whileDown = async () => {}) {
+  async function returnAll(site) {
     await kill(site, 'b2', 'b1');
-    await whileDown();
     site.layer.snapshotMs = 20_000;
     await site.powerOn('b1');
     await site.world.pause(3_000);
@@ -156,17 +155,25 @@ describe('the copies that return to a leader which has restarted', () => {
       expect(keepers(site)).toEqual([]);
     }));
 
-  it.each([1, 2])('are set aside if the leader has gone back in time, and has started %i times', (starts) =>
+  it.each([
+    { starts: 1, keepsNotes: true },
+    { starts: 2, keepsNotes: true },
+    { starts: 1, keepsNotes: false },
+    { starts: 2, keepsNotes: false },
+  ])('take over if the leader has gone back in time: %o', ({ starts, keepsNotes }) =>
     play(async (site) => {
       storeEpochs(site);
-      await returnAll(site, async () => {
-        changeLogs(site, 'b1', (log) => log.slice(0, 10));
-        if (starts === 1) return;
+      const putBack = site.layer.snapshot('b1');
+      await site.world.pause(10_000);
+      await kill(site, 'b2', 'b1');
+      putBack({ keepsNotes });
+      for (let start = 1; start <= starts; start++) {
         await site.powerOn('b1');
         await site.world.pause(3_000);
-        await kill(site, 'b1');
-      });
-      expect([...site.layer.filesOf('b2').keys()].filter((path) => /aside.*log$/.test(path))).toHaveLength(3);
+        if (start < starts) await kill(site, 'b1');
+      }
+      await site.powerOn('b2');
+      await expectWhole(site);
     }),
   );
 });

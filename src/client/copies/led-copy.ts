@@ -230,7 +230,7 @@ export class LedCopy implements Leadership, Waiter {
   notePosition(copy: string, position: Position): void {
     if (this.#isClosed || !this.#isAbsent(copy)) return;
     if (this.#positions.hasGoneBack(copy, position)) this.#distrust(copy);
-    else if (this.#options.opening.isInDoubt(asLogPosition(position)) && this.#set.giveWayTo(copy))
+    else if (this.#options.opening.isLonger(asLogPosition(position)) && this.#set.giveWayTo(copy))
       this.#options.onChange();
   }
 

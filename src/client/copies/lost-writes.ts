@@ -45,7 +45,8 @@ export function hasLeaderLostWrites(
   const opened = openingOf(row, row.leader, incarnation);
   if (was === undefined || was === incarnation || opened === undefined) return false;
   const wasLastWitness = entry.inSyncWith.length === 2 || row.eligible?.includes(self) === true;
-  return wasLastWitness && isAhead(asLogPosition(entry.position), opened);
+  // The leader's epoch says nothing here, since `lead` has raised it if the leader has restarted twice.
+  return wasLastWitness && entry.position.end > opened.end;
 }
 
 /**

@@ -70,6 +70,12 @@ export class Opening {
     if (this.#isUncompared && others.length === 0) this.#unwitnessed ??= this.#start;
   }
 
+  /** Whether a copy has more writes than the log with which this process began to lead without a witness. An engine raises its epoch without a write, so only the ends count. */
+  isLonger({ lastEpoch, end }: LogPosition): boolean {
+    const start = this.#unwitnessed;
+    return start !== undefined && lastEpoch < start.epoch && end > start.end;
+  }
+
   /** Whether the records that a copy would have to cut may have been acknowledged, for all that the leader knows. */
   isInDoubt(copy: LogPosition): boolean {
     const start = this.#unwitnessed;
