@@ -150,6 +150,23 @@ const lastCopyGoesBack: Scene = async (site, random) => {
   }
 };
 
+/** A power cut costs two copies their newest records, and their notes show that. The third must lead, whenever it returns. */
+const twoGoBack: Scene = async (site, random) => {
+  const { world, layer } = site;
+  const putBacks = [];
+  for (const id of random.shuffle(site.ids).slice(0, 2)) {
+    putBacks.push(layer.snapshot(id));
+    await world.pause(random.pick([0, 10_000]));
+  }
+  await world.pause(10_000);
+  for (const id of site.ids) await site.end(id, 'power');
+  for (const putBack of putBacks) putBack({ keepsNotes: true });
+  for (const id of random.shuffle(site.ids)) {
+    await world.pause(random.pick([0, 2_000, 40_000]));
+    await site.powerOn(id);
+  }
+};
+
 /** The nodes are restored from a backup while the brokers run. No copy may be set aside. */
 const restore: Scene = async (site, random) => {
   const backup = await site.nodes.backup();
@@ -173,4 +190,5 @@ export const SCENES = [
   { name: 'restore', play: restore, brokers: [3, 4] },
   { name: 'followerGoesBack', play: followerGoesBack, brokers: [3] },
   { name: 'lastCopyGoesBack', play: lastCopyGoesBack, brokers: [3] },
+  { name: 'twoGoBack', play: twoGoBack, brokers: [3] },
 ] as const;

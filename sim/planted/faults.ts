@@ -1296,15 +1296,15 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   },
   {
     name: 'lost-log-leads-on',
-    fault: 'the last copy in sync leads on after it has lost writes, although another copy is eligible',
+    fault: 'a copy that knows of its loss leads before it has seen every complete copy',
     target: 'server',
     seeds: 100,
     only: 'threeCopies',
     edits: [
       {
-        file: 'src/apply/copies.ts',
-        find: '[...inSync, ...eligible].some(',
-        replace: 'inSync.some(',
+        file: 'src/client/replica/opening.ts',
+        find: 'return this.#unseen(row).length > 0;',
+        replace: 'return false;',
       },
     ],
   },

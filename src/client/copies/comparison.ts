@@ -2,7 +2,7 @@ import { hasFailed } from '../../../placement/model/shard/copy-facts.ts';
 import { isServing } from '../../../placement/model/broker/broker.ts';
 import { isAhead } from '../../../placement/model/shard/newest.ts';
 import type { ShardReportMessage, WatchedAssignment } from '../../protocol/index.ts';
-import { givingWay } from '../replica/in-sync-set.ts';
+import type { SetReport } from '../replica/in-sync-set.ts';
 import type { Leadership } from '../replica/leadership.ts';
 import type { Opening } from '../replica/opening.ts';
 import type { BrokerView } from '../session/broker-view.ts';
@@ -44,17 +44,17 @@ export async function compare(
     }),
   );
   if (behind.includes(true)) return 'isBehind';
-  if (!isUncompared || !opening.awaitsWitness(others)) return 'mayLead';
+  if (!isUncompared || !opening.awaitsWitness(row)) return 'mayLead';
   await Promise.all(
     peersAmong(row.lapsed ?? []).map(async (peer) => {
       const theirs = await engine.position(peer, PEER_MS).catch(() => null);
       if (theirs !== null) opening.noteLapsed(peer.broker, uncomparedForMs);
     }),
   );
-  return opening.awaitsWitness(others, row.lapsed) ? 'awaitsWitness' : 'mayLead';
+  return opening.awaitsWitness(row) ? 'awaitsWitness' : 'mayLead';
 }
 
-/** A leader that another copy in sync is ahead of. It serves nothing, and reports itself out of sync. */
+/** A leader whose copy has gone back. It serves nothing, and only reports which copies may take over. */
 export class BehindLeader implements Leadership {
   readonly isBehind = true;
   readonly awaitsComparison = false;
@@ -62,9 +62,11 @@ export class BehindLeader implements Leadership {
   readonly isResigning = false;
   readonly needsOffsetReports = false;
   readonly row: WatchedAssignment;
+  readonly #report: SetReport;
 
-  constructor(row: WatchedAssignment) {
+  constructor(row: WatchedAssignment, report: SetReport) {
     this.row = row;
+    this.#report = report;
   }
 
   offsets(): ShardReportMessage {
@@ -72,7 +74,7 @@ export class BehindLeader implements Leadership {
   }
 
   change(): ShardReportMessage {
-    return { ...this.offsets(), ...givingWay(this.row) };
+    return { ...this.offsets(), ...this.#report };
   }
 
   answered(): void {}

@@ -56,9 +56,9 @@ export class CopyCondition {
     this.#hasFailed = false;
   }
 
-  /** Notes that the copy has opened behind a position that it has shown, so that its broker no longer vouches for its log. */
+  /** Notes that the copy has opened behind a position that it has shown. If it had failed, its broker no longer vouches for its log. */
   wentBack(): void {
-    this.#owesLoss = true;
+    this.#owesLoss ||= this.#hasFailed;
   }
 
   /** Returns whether the failure is news. */

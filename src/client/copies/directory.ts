@@ -23,6 +23,8 @@ export interface Entry {
   position: Position;
   /** Whether the copy has lost its files or was set aside, and has had no write since, nor followed or led. */
   isEmptied: boolean;
+  /** Set if the copy has opened behind its last position, until it has been compared with another copy. */
+  hasGoneBack?: true;
   /** The incarnation that each broker in sync had when this copy was last among them. */
   inSyncWith: readonly (readonly [broker: string, incarnation: number])[];
 }

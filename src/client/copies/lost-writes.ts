@@ -1,17 +1,15 @@
 // How a broker learns that a copy has lost writes: its own, its leader's, or a follower's.
 import { isServing } from '../../../placement/model/broker/broker.ts';
-import { hasFailed, mayHaveLostLog, openingOf } from '../../../placement/model/shard/copy-facts.ts';
+import { hasFailed, openingOf } from '../../../placement/model/shard/copy-facts.ts';
 import { hasLapsed } from '../../../placement/model/shard/lapsed.ts';
-import { isAhead } from '../../../placement/model/shard/newest.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import type { WatchedAssignment } from '../../protocol/index.ts';
-import type { BrokerClient } from '../session/broker-client.ts';
 import type { BrokerView } from '../session/broker-view.ts';
-import { asLogPosition, type Copy, type Position } from './copy.ts';
+import type { Copy } from './copy.ts';
 import type { Entry } from './directory.ts';
 import type { Engine } from './engine.ts';
 import type { LedCopy } from './led-copy.ts';
-import { peerOf, rowOf } from './roles.ts';
+import { peerOf } from './roles.ts';
 
 export function isAdopted(row: WatchedAssignment | undefined, self: string): boolean {
   return row?.adopted === true && row.leader === self;
@@ -21,13 +19,6 @@ export function isAdopted(row: WatchedAssignment | undefined, self: string): boo
 export function isCountedOn(row: WatchedAssignment | undefined, self: string): boolean {
   if (row === undefined || row.durable === false || isAdopted(row, self)) return false;
   return row.inSync.includes(self) || hasLapsed(row, self);
-}
-
-/** Whether a copy has opened behind the position that it last showed, and the cluster has yet to learn that. An empty copy has rules of its own. */
-export function hasUntoldLoss(client: BrokerClient, self: string, entry: Entry, found: Position): boolean {
-  if (found.end === 0 || !isAhead(asLogPosition(entry.position), asLogPosition(found))) return false;
-  const row = rowOf(client, entry);
-  return !client.isViewCurrent || (isCountedOn(row, self) && !mayHaveLostLog(row!, self));
 }
 
 /**

@@ -4,6 +4,7 @@ import type { Clock } from '../../platform/clock.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import type { DiscardMessage, WatchedAssignment } from '../../protocol/index.ts';
 import type { DiscardQuestions } from '../replica/discard-questions.ts';
+import { givingWay } from '../replica/in-sync-set.ts';
 import type { Leadership } from '../replica/leadership.ts';
 import type { BrokerLog } from '../replica/log.ts';
 import { Opening } from '../replica/opening.ts';
@@ -20,13 +21,7 @@ import type { CopyDirectory, Entry } from './directory.ts';
 import { Engine, unlessAborted, type Limits } from './engine.ts';
 import type { Gate } from './gate.ts';
 import { LedCopy } from './led-copy.ts';
-import {
-  askAbsentFollowers,
-  hasLeaderLostWrites,
-  hasUntoldLoss,
-  isAdopted,
-  isCountedOn,
-} from './lost-writes.ts';
+import { askAbsentFollowers, hasLeaderLostWrites, isAdopted, isCountedOn } from './lost-writes.ts';
 import { DROP, roleOf, rowOf, STAND_BY, type Role } from './roles.ts';
 
 /** How often the engine is asked, ms: whether it lives, for a copy that catches up or a peer that is awaited, and for its size. */
@@ -242,7 +237,7 @@ export class ManagedCopy<C extends Copy> {
   }
 
   async #open(): Promise<number> {
-    const { self, client, clock, directory, limits, open, gate, onOpened } = this.#host;
+    const { clock, directory, uncompared, limits, open, gate, onOpened } = this.#host;
     const { shard, slot } = this.entry;
     if (clock.now() < this.#atMs.reopen) return this.#atMs.reopen - clock.now();
     const path = await directory.prepare(this.entry);
@@ -263,13 +258,13 @@ export class ManagedCopy<C extends Copy> {
     this.#engine.check();
     if (gate !== null) await gate.open(shard, this.#engine.copy.address);
     this.#has = STAND_BY.key;
-    const found = await this.#engine.position();
-    // The directory keeps the old position until the cluster knows, so that a restart of the broker does not hide the loss.
-    if (hasUntoldLoss(client, self, this.entry, found)) {
+    const shown = asLogPosition(this.entry.position);
+    const position = asLogPosition(await this.#readPosition(this.#engine));
+    if (isAhead(shown, position)) {
       this.condition.wentBack();
-      throw new Error(`its position has gone back from ${this.entry.position.end} to ${found.end}`);
+      this.entry.hasGoneBack = true;
+      uncompared.add(shard);
     }
-    const position = asLogPosition(this.#notePosition(found));
     if (this.opened === undefined || isAhead(this.opened, position)) this.opened = position;
     await directory.save();
     this.#atMs.opened = clock.now();
@@ -279,10 +274,7 @@ export class ManagedCopy<C extends Copy> {
   }
 
   async #readPosition(engine: Engine<C>): Promise<Position> {
-    return this.#notePosition(await engine.position());
-  }
-
-  #notePosition(position: Position): Position {
+    const position = await engine.position();
     this.entry.isEmptied = position.end === 0 && (this.entry.isEmptied || this.entry.position.end > 0);
     this.#hasPosition = true;
     if (position.end !== this.entry.position.end) this.#atMs.followed = this.#host.clock.now();
@@ -299,6 +291,7 @@ export class ManagedCopy<C extends Copy> {
     this.#atMs.check = clock.now() + EVERY_MS.check;
     if (this.#comparedAt !== null && !isAhead(asLogPosition(this.#comparedAt), asLogPosition(position)))
       uncompared.compared(this.entry.shard);
+    if (client.isViewCurrent && !uncompared.has(this.entry.shard)) delete this.entry.hasGoneBack;
     if (this.#leadership === null || clock.now() < this.#atMs.size) return;
     this.sizeBytes = await engine.sizeBytes();
     this.#atMs.size = clock.now() + EVERY_MS.size;
@@ -355,12 +348,15 @@ export class ManagedCopy<C extends Copy> {
       const { position } = this.entry;
       const { row } = role;
       const uncomparedForMs = uncompared.forMs(shard);
-      const start = { epoch: row.epoch, ...asLogPosition(position) };
+      const hasGoneBack = uncomparedForMs !== null && this.entry.hasGoneBack === true;
+      const start = { epoch: row.epoch, ...asLogPosition(position), hasGoneBack };
       const opening = (this.#opening = new Opening(start, uncomparedForMs !== null));
       const verdict = await compare(engine, { row, view: client.view, position, opening, uncomparedForMs });
       if (!isCurrent()) return 0;
-      if (verdict === 'isBehind') this.#beginLeadership(new BehindLeader(rowOf(client, this.entry)!));
-      if (verdict !== 'mayLead') return EVERY_MS.peer;
+      const newest = rowOf(client, this.entry)!;
+      const report = verdict === 'isBehind' ? givingWay(newest) : opening.waitingReport(newest);
+      if (report !== null) this.#beginLeadership(new BehindLeader(newest, report));
+      if (verdict !== 'mayLead' || report !== null) return EVERY_MS.peer;
     }
     this.entry.isEmptied = false;
     await Promise.all([directory.save(), directory.seen.flush()]);

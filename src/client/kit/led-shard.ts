@@ -11,7 +11,7 @@ import { Followers } from './copy/followers.ts';
 import { Pacer } from './copy/pacer.ts';
 import type { SendToCopy } from './copy/protocol.ts';
 import type { GoneFollowers } from '../replica/gone-followers.ts';
-import { completeOthers, givingWay, InSyncSet } from '../replica/in-sync-set.ts';
+import { givingWay, InSyncSet } from '../replica/in-sync-set.ts';
 import type { Leadership } from '../replica/leadership.ts';
 import { Opening } from '../replica/opening.ts';
 import { ReadRounds, type RoundHost } from './read-rounds.ts';
@@ -113,9 +113,12 @@ export class LedShard implements Leadership {
     this.#check = options.check;
     this.#uncomparedForMs = options.uncomparedForMs ?? (() => null);
     this.#acknowledgedBefore = options.acknowledgedBefore ?? 0;
+    const isUncompared = this.#uncomparedForMs() !== null;
+    // Only an unclean stop loses records. Otherwise the note is that of a log which an operator has given up.
+    const hasGoneBack = isUncompared && options.hasLostRecords === true;
     this.#opening = new Opening(
-      { epoch: row.epoch, lastEpoch: log.epochBefore(log.end), end: log.end },
-      this.#uncomparedForMs() !== null,
+      { epoch: row.epoch, lastEpoch: log.epochBefore(log.end), end: log.end, hasGoneBack },
+      isUncompared,
       before === undefined ? undefined : before.#opening,
     );
     this.#set = new InSyncSet({
@@ -169,10 +172,7 @@ export class LedShard implements Leadership {
     this.#comparisons = new Comparisons(log, reads, onFailure);
     if (row.state === 'draining') this.#beginFence();
     if (row.state === 'assigning') this.#opening.noteOthers(this.#set.followers);
-    // Only an unclean stop loses records. Otherwise the note is that of a log which an operator has given up.
-    const hasGoneBack = options.hasLostRecords === true && this.#uncomparedForMs() !== null;
-    if (hasGoneBack && completeOthers(row).length > 0) this.#giveWay();
-    else this.#answerWaiters();
+    this.#answerWaiters();
   }
 
   get epoch(): number {
@@ -194,8 +194,8 @@ export class LedShard implements Leadership {
   }
 
   /**
-   * Whether an in-sync copy, or the broker's own note, is ahead of the log that this leader opened with. The leader's disk
-   * then went back in time, and may lack acknowledged records. Such a leader serves nothing, truncates no copy, and
+   * Whether an in-sync copy is ahead of the log that this leader opened with. The leader's disk then went
+   * back in time, and may lack acknowledged records. Such a leader serves nothing, truncates no copy, and
    * reports itself as out of sync.
    */
   get isBehind(): boolean {
@@ -204,9 +204,7 @@ export class LedShard implements Leadership {
 
   /** Whether this leader may not confirm the shard yet, because it is uncompared and no other copy has shown its log. */
   get awaitsComparison(): boolean {
-    return (
-      this.row.state === 'assigning' && this.#opening.awaitsWitness(this.#set.followers, this.row.lapsed)
-    );
+    return this.row.state === 'assigning' && this.#opening.awaitsWitness(this.row);
   }
 
   /** Whether this leader has asked to leave the in-sync set. It serves nothing then, since another may lead already. */
@@ -274,10 +272,7 @@ export class LedShard implements Leadership {
    * Whether this leadership continues with the row, so that `update` may take it. It continues through a
    * fence, so that appends under way get their answers.
    */
-  continuesWith(row: WatchedAssignment): boolean {
-    // A leader cannot give way once the other complete copies are gone, so it opens the shard again.
-    if (this.#isBehind && completeOthers(row).length === 0) return false;
-    const { epoch, state } = row;
+  continuesWith({ epoch, state }: WatchedAssignment): boolean {
     return epoch === this.epoch || (state === 'draining' && this.row.state === 'active' && !this.#closed);
   }
 
@@ -443,7 +438,11 @@ export class LedShard implements Leadership {
    */
   change(): ShardReportMessage | null {
     if (this.#isBehind) return { ...this.offsets(), ...givingWay(this.row) };
-    if (this.#closed || this.row.state === 'assigning' || this.#set.state.underWay !== null) return null;
+    if (this.#closed || this.#set.state.underWay !== null) return null;
+    if (this.row.state === 'assigning') {
+      const waiting = this.#opening.waitingReport(this.row);
+      return waiting && { ...this.offsets(), ...waiting };
+    }
     for (const copy of this.#withoutRoom)
       if (this.#canSpare(copy)) this.#set.take({ type: 'refuses', copy, nowMs: this.#clock.now() });
     const change = this.#set.next({
@@ -570,15 +569,13 @@ export class LedShard implements Leadership {
       const waited = this.awaitsComparison;
       this.#opening.noteWitness(request.broker);
       if (waited) this.#onCompared?.();
+      if (this.awaitsComparison) this.#onChange();
       return;
     }
     // The copy is the newer of two in sync, so it may lead even if this one was its only possible witness.
     if (request.uncompared === true)
       request.send({ type: 'compared', shard: this.row.shard, epoch: this.epoch });
-    if (!this.#isBehind) this.#giveWay();
-  }
-
-  #giveWay(): void {
+    if (this.#isBehind) return;
     this.#isBehind = true;
     this.close();
     this.#onChange();

@@ -41,20 +41,13 @@ export interface SetReport {
   readonly lapsed: readonly string[];
 }
 
-/** Returns the copies to which a leader that may lack acknowledged records gives way: the others in sync, or else the eligible ones. */
-export function completeOthers({ leader, inSync, eligible = [] }: WatchedAssignment): readonly string[] {
-  const others = inSync.filter((id) => id !== leader);
-  return others.length > 0 ? others : eligible;
-}
-
 /**
- * Returns the report by which a leader gives way because its log has gone back. It stays lapsed, so that it can be the
+ * Returns the report by which a leader gives way to a copy in sync that is ahead of it. It stays lapsed, so that it can be the
  * witness of its successor. It may lack acknowledged records, so it is forgotten where it would become eligible.
  */
-export function givingWay(row: WatchedAssignment): SetReport {
-  const { leader, lapsed = [], minInSync = 1 } = row;
-  const inSync = completeOthers(row);
-  return { inSync, lapsed: inSync.length < minInSync ? lapsed : [...lapsed, leader] };
+export function givingWay({ leader, inSync, lapsed = [], minInSync = 1 }: WatchedAssignment): SetReport {
+  const others = inSync.filter((id) => id !== leader);
+  return { inSync: others, lapsed: others.length < minInSync ? lapsed : [...lapsed, leader] };
 }
 
 /** What only a layer knows about its copies. */

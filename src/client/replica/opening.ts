@@ -1,4 +1,7 @@
+import { hasFailed } from '../../../placement/model/shard/copy-facts.ts';
 import { isAhead, type LogPosition } from '../../../placement/model/shard/newest.ts';
+import type { WatchedAssignment } from '../../protocol/index.ts';
+import type { SetReport } from './in-sync-set.ts';
 
 /** For this long, an uncompared copy accepts only a copy in sync as its witness, ms. After a power cut, most machines are back by then. */
 const IN_SYNC_WITNESS_MS = 15_000;
@@ -6,6 +9,8 @@ const IN_SYNC_WITNESS_MS = 15_000;
 /** The end of a log when an epoch began. */
 interface Start extends LogPosition {
   readonly epoch: number;
+  /** Whether the broker knows that this log has lost records. */
+  readonly hasGoneBack?: boolean;
 }
 
 /**
@@ -57,12 +62,30 @@ export class Opening {
 
   /**
    * Whether the leader must wait for another copy. A witness counts only while the row names it as in sync or lapsed, since
-   * it may otherwise have shown an empty disk.
+   * it may otherwise have shown an empty disk. A leader that knows of its loss waits for every complete copy. It cannot simply
+   * give way, because after a power cut the others may have lost more.
    */
-  awaitsWitness(others: readonly string[], lapsed: readonly string[] = []): boolean {
+  awaitsWitness(row: WatchedAssignment): boolean {
+    if (this.#start.hasGoneBack === true) return this.#unseen(row).length > 0;
+    const { leader, inSync, lapsed = [] } = row;
+    const others = inSync.filter((id) => id !== leader);
     const hasWitness =
       others.some((id) => this.#witnesses.has(id)) || lapsed.some((id) => this.#lapsedWitnesses.has(id));
     return this.#isUncompared && others.length > 0 && !hasWitness;
+  }
+
+  /**
+   * Returns the report of a leader that knows of its loss and waits, or `null` if the row needs no change. Its witnesses have
+   * the same loss, so the cluster forgets them. The eligible copies return to the set, where health and `shard adopt` see
+   * that the shard waits for them.
+   */
+  waitingReport(row: WatchedAssignment): SetReport | null {
+    if (this.#start.hasGoneBack !== true || !this.awaitsWitness(row)) return null;
+    const { leader, lapsed = [] } = row;
+    const mayBeInSet = (id: string): boolean => row.inSync.includes(id) || !hasFailed(row, id);
+    const inSync = [leader, ...this.#unseen(row).filter(mayBeInSet)];
+    if (new Set(inSync).symmetricDifference(new Set(row.inSync)).size === 0) return null;
+    return { inSync, lapsed: lapsed.filter((id) => !inSync.includes(id)) };
   }
 
   /** Takes the other copies in sync of a row that waits for the leader's confirmation. */
@@ -80,5 +103,9 @@ export class Opening {
   isInDoubt(copy: LogPosition): boolean {
     const start = this.#unwitnessed;
     return start !== undefined && copy.lastEpoch < start.epoch && isAhead(copy, start);
+  }
+
+  #unseen({ leader, inSync, eligible = [] }: WatchedAssignment): string[] {
+    return [...inSync, ...eligible].filter((id) => id !== leader && !this.#witnesses.has(id));
   }
 }

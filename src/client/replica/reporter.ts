@@ -45,10 +45,10 @@ export class Reporter {
     const changes = new Set<Leadership>();
     for (const shard of shards) {
       const led = this.#led.get(shard);
-      if (led === undefined || (led.row.state === 'assigning' && !led.isBehind)) continue;
+      if (led === undefined) continue;
       const change = led.change();
       if (change !== null) changes.add(led);
-      if (change === null && !this.#offsetsDue.has(led)) continue;
+      if (change === null && (led.row.state === 'assigning' || !this.#offsetsDue.has(led))) continue;
       this.#offsetsDue.delete(led);
       reports.push({ led, message: change ?? led.offsets() });
     }

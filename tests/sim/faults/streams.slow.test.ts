@@ -52,8 +52,8 @@ it.each(Array.from({ length: scaled(80) }, (_, n) => n + 1))(
   },
 );
 
-// Sixteen seeds in a row play each scene on each layer.
-it.each(Array.from({ length: Math.max(16, scaled(96)) }, (_, n) => n + 1))(
+// Eighteen seeds in a row play each scene on each layer.
+it.each(Array.from({ length: Math.max(18, scaled(108)) }, (_, n) => n + 1))(
   'three copies survive one fault by themselves, in seed %i',
   async (seed) => {
     const result = await runPlan(drawPlan(seed, { brokers: true, only: ['threeCopies'] }), SERVER_TARGET);
