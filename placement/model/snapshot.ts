@@ -35,6 +35,8 @@ export interface Retrial {
   readonly resource: string;
   readonly release: string;
   readonly tried: readonly string[];
+  /** The shard to give it next. Without one, any shard outside `tried` will do. */
+  readonly next?: string | undefined;
 }
 
 /**

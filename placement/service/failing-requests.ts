@@ -79,8 +79,9 @@ export function newerReleases(brokers: Iterable<Broker>): ServiceRelease[] {
   );
 }
 
-/** Whether enough requests have succeeded that the release would not be judged failing, even if the next ones failed. */
+/** Whether all its last requests have succeeded, or so many that it would not be judged failing even if the next ones failed. */
 function succeeds({ requests, failed }: Release): boolean {
+  if (requests > 0 && failed === 0) return true;
   const missing = Math.max(0, LEAST_REQUESTS - requests);
   return !failsNearlyAll({ requests: requests + missing, failed: failed + missing });
 }

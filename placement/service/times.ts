@@ -105,7 +105,7 @@ export const TIMES = {
    * time.
    */
   unreachableMs: 1_500,
-  /** If no further requests come, the last requests count for this long. A halted release with one shard then tries another. */
+  /** If no further requests come, the last requests count for this long. A halted release then tries another shard. */
   requestsCountMs: MEMORY / 2,
   /** A new Raft leader counts requests this long before it lets a rollout go on. */
   countingMs: 2 * NEWS,

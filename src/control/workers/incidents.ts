@@ -29,8 +29,8 @@ interface Kinds {
    * `countedAtMs`.
    */
   halt: ServiceRelease & { countedAtMs: number };
-  /** A halted release has had its present shard, or waited for one, since `sinceMs`. */
-  retrial: Retrial & { sinceMs: number };
+  /** A halted release has had its present shard, or waited for one, since `sinceMs`. `first` is the shard on which it halted. */
+  retrial: Retrial & { first: string | undefined; sinceMs: number };
 }
 
 export type Incident = { [K in keyof Kinds]: Readonly<{ kind: K } & Kinds[K]> }[keyof Kinds];

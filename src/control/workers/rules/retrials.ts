@@ -1,13 +1,17 @@
-// Tells a bad release from a bad shard. If a release halts for its requests with one shard, that shard is replaced at once.
-// The next one stays while it has requests, whether or not they fail, and is replaced after a minute without any.
+// Tells a bad release from a bad shard. If a release halts for its requests, the shard of its trial goes back at once, and the
+// release gets another unless it has some. Those stay while they have requests, whether or not these fail.
+//
+// After a minute without requests they go back too, and the release gets its first shard once more, since the fault may have
+// passed and no other shard may have callers. If that shard fails again, or is silent, the release gets one that it has not had.
 import { isServing, releaseOf, splitShard } from '../../../../placement/model/index.ts';
 import { TIMES, type FailingRelease } from '../../../../placement/service/index.ts';
+import type { AssignmentRow } from '../../../state/index.ts';
 import { ownedBy, type Facts } from '../facts.ts';
 import type { IncidentOf } from '../incidents.ts';
 
 type Retrial = IncidentOf<'retrial'>;
 
-/** Returns the retrials of the halted releases that have at most one shard. */
+/** Returns the retrials of the halted releases. */
 export function judgeRetrials(
   facts: Facts,
   earlier: readonly Retrial[],
@@ -15,20 +19,42 @@ export function judgeRetrials(
 ): Retrial[] {
   const { state, nowMs } = facts;
   return halted.flatMap(({ resource, release, isDamped, requests, failsRequests }): Retrial[] => {
-    const shards = facts
+    const rows = facts
       .workersOf(resource)
       .filter((worker) => isServing(worker) && releaseOf(worker) === release)
-      .flatMap((worker) => ownedBy(state, worker).map(({ shard }) => shard))
-      .filter((shard) => splitShard(shard).resource === resource);
+      .flatMap((worker) => ownedBy(state, worker))
+      .filter(({ shard }) => splitShard(shard).resource === resource);
     // Until the damping is applied, the shard could go to another worker of the same release.
-    if (!isDamped || shards.length > 1) return [];
+    if (!isDamped) return [];
     const known = earlier.find((each) => each.resource === resource && each.release === release);
-    if (known === undefined)
-      return [{ kind: 'retrial', resource, release, tried: failsRequests ? shards : [], sinceMs: nowMs }];
-    if (requests > 0 || nowMs - known.sinceMs < TIMES.requestsCountMs) return [known];
-    const tried = [...new Set([...known.tried, ...shards])];
-    // A shard that was silent may have requests by now. The first one has failed, so it is not tried again.
-    const isLast = tried.length >= (state.resources.get(resource)?.shards ?? 0);
-    return [{ ...known, tried: isLast ? tried.slice(0, 1) : tried, sinceMs: nowMs }];
+    if (known === undefined) {
+      const isFirst = ({ decision }: AssignmentRow): boolean =>
+        rows.length === 1 || decision?.rule === 'trial';
+      const first = failsRequests ? rows.find(isFirst)?.shard : undefined;
+      return [
+        {
+          kind: 'retrial',
+          resource,
+          release,
+          first,
+          tried: first === undefined ? [] : [first],
+          sinceMs: nowMs,
+        },
+      ];
+    }
+    const isSilent = requests === 0 && nowMs - known.sinceMs >= TIMES.requestsCountMs;
+    if (!isSilent && !(known.next !== undefined && failsRequests)) return [known];
+    const owned = rows.map(({ shard }) => shard);
+    return [{ ...nextTurn(known, owned, state.resources.get(resource)?.shards ?? 0), sinceMs: nowMs }];
   });
+}
+
+function nextTurn(retrial: Retrial, owned: readonly string[], shards: number): Retrial {
+  const { first, next } = retrial;
+  const others = [...new Set([...retrial.tried, ...owned])].filter((shard) => shard !== first);
+  if (first !== undefined && next === undefined) return { ...retrial, tried: others, next: first };
+  const failed = first === undefined ? [] : [first];
+  // Once all shards have been tried, one that was silent may have requests.
+  const isLast = others.length + failed.length >= shards;
+  return { ...retrial, tried: isLast ? failed : [...failed, ...others], next: undefined };
 }

@@ -64,7 +64,7 @@ it('silence ends no halt, even through an election, and the release tries furthe
   await run(70);
   const { leaderId } = await world.call('cluster.status', {});
   world.kill(world.nodes[['n1', 'n2', 'n3'].indexOf(leaderId!)]!);
-  await run(140);
+  await run(200);
   expect({ isReady: second.ready, most: seen.most }).toEqual({ isReady: false, most: 1 });
   expect(seen.shards.size).toBeGreaterThan(2);
   expect((await failingChecks(world))['requests']).toContain('is halted');
@@ -90,6 +90,56 @@ it.each([
     expect([second.ready, first.shards().length > 1]).toEqual([true, true]);
   },
 );
+
+it('a halt ends in a service that has a single request now and then', async () => {
+  let [isBroken, isBusy] = [true, true];
+  const { world, run, second } = await rollout(
+    (id) => isBroken && id.startsWith('new'),
+    () => isBusy,
+  );
+  isBroken = isBusy = false;
+  await run(90);
+  isBusy = true;
+  await run(0.2);
+  await world.advance(5_000);
+  expect(second.ready).toBe(true);
+});
+
+it('a release whose fault has passed rolls out, although only its first shard has callers', async () => {
+  let [isBroken, busy] = [true, undefined as number | undefined];
+  const { run, second } = await rollout(
+    (id, _request, shard) => id === 'new0' && ((busy ??= shard), isBroken),
+    (shard) => busy === undefined || shard === busy,
+  );
+  isBroken = false;
+  expect(second.ready).toBe(false);
+  await run(70);
+  expect(second.ready).toBe(true);
+});
+
+it('a sound release rolls out if it has got a second, silent shard before it halted for its first', async () => {
+  let bad: number | undefined;
+  let isBusy = false;
+  const { world, run, first } = await rollout(
+    (_id, _request, shard) => shard === bad,
+    (shard) => isBusy && (shard === bad || !silent.includes(shard)),
+  );
+  bad = first.shards()[0]!.shard;
+  await world.outcome(world.joined.get('old0')!.close());
+  const silent = ['new0', 'new1'].flatMap((id) =>
+    world.joined
+      .get(id)!
+      .shards()
+      .map(({ shard }) => shard),
+  );
+  isBusy = true;
+  await run(5);
+  const third = await world.worker('new2', { release: 'v2' });
+  await run(5);
+  expect(third.ready).toBe(false);
+  await run(90);
+  expect(third.ready).toBe(true);
+});
 
 it('a fault that all releases share for a while gives a halted release no further shard', async () => {
   let isShared = false;
