@@ -53,13 +53,18 @@ export class Changes {
   #keepsSlot = false;
   #isInDanger = false;
   #hasSavedAnswered = false;
-  /** Called when the lease begins to end while an unload waits for a gap. */
-  #onHurry: (() => void) | null = null;
+  /** Whether a call of `use` has ended since the last save began that has not failed. */
+  #hasAnswered = false;
+  /** Wakes an unload that waits for a gap, when the lease begins to end or a call ends. */
+  #wake: (() => void) | null = null;
 
   constructor(key: Subject, options: Options) {
     this.#key = key;
     this.#options = options;
-    this.#uses = new Uses(options.tools.clock);
+    this.#uses = new Uses(options.tools.clock, () => {
+      this.#hasAnswered = true;
+      this.#wake?.();
+    });
     this.#timer = new ResettableTimer(options.tools.clock);
   }
 
@@ -106,12 +111,12 @@ export class Changes {
   /** Saves beside the running calls, because the lease is ending and the unload cannot begin yet. */
   saveAtOnce(): void {
     if (this.#open !== null) unawaited(this.#open.ended.then(() => this.saveAtOnce()));
-    else if (this.#isDue) this.#save();
+    else if (this.#isDue && (this.#uses.isInGap || this.#mayLoseAnswered)) this.#save();
   }
 
   /** Lets an unload that waits for a gap save now, because the lease is ending. */
   hurry(): void {
-    this.#onHurry?.();
+    this.#wake?.();
   }
 
   /** Begins no further save, because the value is gone, or its shard has left. */
@@ -131,8 +136,8 @@ export class Changes {
   /**
    * Saves what is left to save, as the first part of an unload.
    *
-   * When the lease is ending, it saves at once, beside the running calls. That may store half of a change, so it saves again in the
-   * gap, if that comes in time or the worker gets the shard back.
+   * When the lease is ending, it saves at once, beside the running calls. That may store half of a change, so it does so only for a change that was
+   * answered, and saves again in the gap, if that comes in time or the worker gets the shard back.
    */
   async saveForUnload(call: Call, sequence: number): Promise<void> {
     const open = this.#open;
@@ -151,8 +156,8 @@ export class Changes {
     }
     // Calls that were cut off may still run. No new one begins, so this gap lasts.
     const gap = new Promise<void>((resolve) => this.#uses.search(resolve, { isUrgent: true }));
-    if (this.#uses.isSearching && !this.#options.isHurried())
-      await Promise.race([gap, new Promise<void>((resolve) => (this.#onHurry = resolve))]);
+    while (this.#uses.isSearching && !(this.#options.isHurried() && this.#mayLoseAnswered))
+      await Promise.race([gap, new Promise<void>((resolve) => (this.#wake = resolve))]);
     const savesTwice = this.#uses.isSearching;
     if (savesTwice) {
       await this.#options.save(call, sequence);
@@ -176,6 +181,10 @@ export class Changes {
   /** This yields first, so that the program's code does not run inside the loop of the queue. */
   readonly #onTurn = (): void => queueMicrotask(() => this.#saveInGap());
 
+  get #mayLoseAnswered(): boolean {
+    return this.#hasAnswered || this.#uses.isHeld;
+  }
+
   get #isDue(): boolean {
     return this.#isChanged && !this.#isStopped && this.#open === null && !this.#key.isUnloading;
   }
@@ -190,6 +199,7 @@ export class Changes {
   #save(): void {
     const { calls, queue } = this.#options.tools;
     this.#isChanged = false;
+    this.#hasAnswered = false;
     this.#isInDanger = false;
     this.#keepsSlot = false;
     this.#timer.clear();
@@ -228,7 +238,7 @@ export class Changes {
   #failed(call: Call, cause: unknown): void {
     const { queue } = this.#options.tools;
     if (!this.#end(call)) return;
-    this.#isChanged = true;
+    this.#isChanged = this.#hasAnswered = true;
     if (this.#isStopped) return queue?.leave(this.#onTurn);
     queue?.noteFailure();
     // The slot is kept for a moment. Otherwise a store that refuses at once would get all waiting saves together.

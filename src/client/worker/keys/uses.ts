@@ -38,10 +38,13 @@ export class Uses {
   readonly #timer: ResettableTimer;
   /** The young calls, the oldest first. */
   readonly #young = new Set<Use>();
+  readonly #onEnd: () => void;
   #running = 0;
   #search: Search | null = null;
 
-  constructor(clock: Clock) {
+  /** @param onEnd Called whenever a call has ended. */
+  constructor(clock: Clock, onEnd: () => void) {
+    this.#onEnd = onEnd;
     this.#clock = clock;
     this.#timer = new ResettableTimer(clock);
   }
@@ -50,13 +53,19 @@ export class Uses {
     return this.#running > 0;
   }
 
+  /** Whether a call has run for so long that it answers for its changes while it goes on, as a socket does. */
+  get isHeld(): boolean {
+    const [oldest] = this.#young;
+    return this.#running > this.#young.size || (oldest !== undefined && !this.#isYoung(oldest));
+  }
+
   get isSearching(): boolean {
     return this.#search !== null;
   }
 
   get isInGap(): boolean {
     for (const use of this.#young) {
-      if (this.#clock.now() - use.beganAtMs < HOLDS_MS) return false;
+      if (this.#isYoung(use)) return false;
       this.#age(use);
     }
     return true;
@@ -78,6 +87,7 @@ export class Uses {
     } finally {
       this.#running--;
       this.#age(use);
+      this.#onEnd();
       this.#review();
     }
   }
@@ -107,7 +117,7 @@ export class Uses {
     if (search === null) return;
     const nowMs = this.#clock.now();
     const isInGap = this.isInGap;
-    const isHeld = this.#running > this.#young.size;
+    const { isHeld } = this;
     const isOverdue =
       search.waiting !== null && nowMs - search.waitFromMs >= (isHeld ? HELD_WAIT_MS : HOLDS_MS);
     if (isInGap || isOverdue) {
@@ -120,6 +130,10 @@ export class Uses {
       search.waitFromMs = nowMs;
     }
     if (!this.#timer.isSet) this.#timer.set(() => this.#review(), REVIEW_MS);
+  }
+
+  #isYoung({ beganAtMs }: Use): boolean {
+    return this.#clock.now() - beganAtMs < HOLDS_MS;
   }
 
   #age(use: Use): void {

@@ -128,6 +128,26 @@ it.each([
   expect({ hadHalf: seen.halves > 0, isWhole: seen.isWhole }).toEqual({ hadHalf: true, isWhole: true });
 });
 
+it.each([0, 250, 500, 750])(
+  'a worker that is cut off stores no half of a change if its calls follow each other, after %i ms',
+  async (offsetMs) => {
+    const { world, clock, seen, transfer } = await startBank();
+    const next = () =>
+      void transfer('a', () => sleep(clock, 1_000))
+        .then(() => seen.answered++)
+        .catch(() => {})
+        .finally(() => clock.setTimeout(next, 50));
+    next();
+    await world.advance(5_000 + offsetMs);
+    for (const { process } of world.nodes) process.stall();
+    await world.advance(10_000);
+    expect({ halves: seen.halves, lost: Math.max(0, seen.answered - seen.stored) }).toEqual({
+      halves: 0,
+      lost: 0,
+    });
+  },
+);
+
 it('a worker that is cut off stores its keys although onShard is slow to return', async () => {
   const { world, seen, keepBusy } = await startBank({ onShard: () => new Promise(() => {}) });
   keepBusy(2_000);
