@@ -85,6 +85,7 @@ export class Inbox<Name extends string, State> {
     if (resource === undefined) return refusal(`worker ${options.id} does not work on this resource`);
     if (options.onCall?.[resource] === undefined && this.#session.owns(resource, key) !== null)
       throw noHandler(options.id, resource);
+    if (call.ticket !== undefined) this.#session.noteCall(resource, key);
     const work = this.#workOf(resource, waiting);
     const outcome =
       connecting.clock.now() >= endMs

@@ -28,7 +28,7 @@ interface Options {
 /**
  * Keeps shards that have no next owner open for the calls of running work, until that has ended on all stopping workers, or for
  * `handOverMs`. An idle shard would otherwise leave at once, and a call to it would wait for a worker that starts only after the
- * caller has stopped. A shard that was on its way here when its last successor stopped is still loaded for such calls.
+ * caller has stopped. A shard that was on its way here when its last successor stopped is loaded if such a call comes.
  */
 export class LeaveTogether {
   readonly #options: Options;

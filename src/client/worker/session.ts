@@ -248,6 +248,11 @@ export class WorkerSession<Name extends string, State> {
     return owner?.leader === this.options.id && this.owns(resource, key) === null ? null : owner;
   }
 
+  /** Notes that running work calls a key, which a stopping worker may have to load for that. */
+  noteCall(resource: Name, key: string): void {
+    this.#shards.noteCall(resource, key);
+  }
+
   /** Like `run`, but the result is `null` in place of a refusal. */
   tryRun<T>(
     resource: Name,

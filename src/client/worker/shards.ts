@@ -87,6 +87,8 @@ export class WorkerShards<Name extends string, State> {
   readonly #saves: SaveRecord;
   #departure: Departure | null = null;
   #together: LeaveTogether | null = null;
+  /** The shards that running handlers have called during the stop. */
+  readonly #called = new Set<string>();
   #permission: Permission = 'outdated';
   #isClosing = false;
   #isQuiescing = false;
@@ -230,9 +232,22 @@ export class WorkerShards<Name extends string, State> {
 
   /** Returns the leader of a key's shard as the worker last heard of it. */
   ownerOf(resource: string, key: string): Owner | null {
+    return this.#options.client.view.ownerOf(this.#idOf(resource, key));
+  }
+
+  /** Lets a stopping worker load the shard that a running handler calls, since no other worker may be left to do that. */
+  noteCall(resource: string, key: string): void {
+    if (!this.#isClosing && !this.#isQuiescing) return;
+    const id = this.#idOf(resource, key);
+    if (this.#called.has(id)) return;
+    this.#called.add(id);
+    this.#follow(id);
+  }
+
+  #idOf(resource: string, key: string): string {
     const table = this.#table(resource);
     const name = `${table.key}/${shardOf(key, table.shards)}`;
-    return this.#options.client.view.ownerOf(this.#ids.get(name) ?? name);
+    return this.#ids.get(name) ?? name;
   }
 
   list(): OwnedShard<Name>[] {
@@ -286,15 +301,14 @@ export class WorkerShards<Name extends string, State> {
 
   /**
    * Stops loading the shards that arrive from now on, since they will soon move on. A worker with `onPrepare`
-   * still loads them, because their next move may take long. So does one with `onCall`, because running handlers may
-   * call them, and no other worker may be left.
+   * still loads them, because their next move may take long.
    *
    * @param endMs When the keys that are still unsaved will be given up.
    * @param stayMs How long the shards may stay while their keys are saved.
    */
   close(endMs: number, stayMs: number): void {
     const { clock, client, handlers } = this.#options;
-    this.#isClosing = this.#preparations === null && handlers.onCall === undefined;
+    this.#isClosing = this.#preparations === null;
     if (handlers.onDeactivate === undefined) return;
     this.#saves.noteStop(endMs);
     this.#departure = new Departure({
@@ -385,10 +399,11 @@ export class WorkerShards<Name extends string, State> {
   #serveIfActive(id: string, row: WatchedAssignment, table: Table<Name, State>): void {
     const runner = this.#runners.get(id);
     runner?.noteLed(row, true);
-    // A closing worker takes on no new ownership, but goes on with one that it has served before.
+    // A stopping worker takes on a new ownership only for a call, but goes on with one that it has served before.
+    const isNeeded = runner?.hasServed(row.epoch) === true || this.#called.has(id);
     const mayStart = this.#isQuiescing
-      ? this.#together?.awaits(id) === true
-      : !this.#isClosing || runner?.hasServed(row.epoch) === true;
+      ? isNeeded && this.#together?.awaits(id) === true
+      : isNeeded || !this.#isClosing;
     if (row.state === 'active' && mayStart) this.#ensureRunner(row, table).serve(row.epoch);
     else runner?.serve(null);
   }
