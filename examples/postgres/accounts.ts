@@ -69,6 +69,8 @@ const worker = await joinCluster({
       if (type === 'credit')
         return state.change(key, (account) => (book(account, transfer), account.balance));
       const { balance, open } = await state.change(key, (account, change) => {
+        // A document that was stored without this field has no transfer under way.
+        account.pending ??= [];
         if (book(account, { ...transfer, amount: -transfer.amount })) {
           account.pending.push(transfer);
           if (change.alarm === null) change.setAlarm(Date.now() + RETRY_MS);

@@ -21,11 +21,13 @@ interface Problem {
 interface Search {
   readonly rules: JsonRules;
   readonly parents: object[];
+  /** How many of the parents are instances of a class. */
+  instances: number;
 }
 
 /** Returns the first part of a value that JSON cannot carry, with a path such as `$.items[2]`, or `null`. */
 export function findBadValue(value: unknown, rules: JsonRules): { what: string; path: string } | null {
-  const problem = findProblem(value, '', { rules, parents: [] });
+  const problem = findProblem(value, '', { rules, parents: [], instances: 0 });
   return problem && { what: problem.what, path: `$${problem.path.map(stepText).join('')}` };
 }
 
@@ -50,6 +52,8 @@ function findProblem(given: unknown, name: string | number, search: Search): Pro
   if (typeof value === 'number') return found(Number.isFinite(value) ? rules.number?.(value) : String(value));
   if (typeof value === 'boolean') return null;
   if (value === undefined) return rules.takesUndefined ? null : found('undefined');
+  // A function inside an instance is part of its machinery, as in the result of a database driver, and no value to deliver.
+  if (typeof value === 'function' && search.instances > 0) return null;
   return found(typeof value === 'bigint' ? 'a BigInt' : `a ${typeof value}`);
 }
 
@@ -69,6 +73,7 @@ function findInObject(object: object, search: Search): Problem | null {
     prototype === Object.prototype || prototype === null || Object.getPrototypeOf(prototype) === null;
   const refused = isPlain ? null : found(rules.instance(object));
   if (refused !== null) return refused;
+  search.instances += Number(!isPlain);
   for (const name of Object.keys(object)) {
     const value = (object as Record<string, unknown>)[name];
     // A property that is left out is still `undefined` when it is read.
@@ -76,6 +81,7 @@ function findInObject(object: object, search: Search): Problem | null {
       value === undefined ? null : (found(rules.text?.(name)) ?? findProblem(value, name, search));
     if (problem !== null) return below(name, problem);
   }
+  search.instances -= Number(!isPlain);
   return null;
 }
 

@@ -4,12 +4,14 @@ import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { errorReply, notBegun, refusal, type Call, type Reply } from './messages.ts';
 import { CALL_LIMITS } from './options.ts';
 
-/** The size that an answer is taken to have when a burst begins. So many handlers of 1 MiB each still fit into `unreadBytesAtMost`. */
-const GUESSED_BYTES = CALL_LIMITS.unreadBytes / (CALL_LIMITS.unreadBytesAtMost / CALL_LIMITS.bytes);
+/** The size that an answer is taken to have when a burst begins, so that 128 handlers begin at once. */
+const GUESSED_BYTES = CALL_LIMITS.unreadBytes / 128;
 /** How much each answer counts in the expected size. */
 const WEIGHT = 1 / 16;
 /** How long running handlers hold further calls back, ms. */
 const HOLD_MS = 100;
+/** After so many holds without any answer, the handlers are more likely long polls than slow queries. */
+const SILENT_HOLDS = 10;
 
 /** A call that has not begun. */
 export interface Waiting {
@@ -31,8 +33,8 @@ export interface Reader {
  * answers that it has not read and those that are expected from running handlers.
  *
  * No call may wait for a handler that awaits it. So a link has a lane for each depth of calls. A handler can also wait for a later
- * call in ways that nothing shows, as a long poll does. So while the caller reads, running handlers count only for `HOLD_MS`, and
- * if none has answered by then, twice as many may begin next.
+ * call in ways that nothing shows, as a long poll does. So while the caller reads, running handlers count only for `HOLD_MS`.
+ * Once none has answered for a second, twice as many may begin each time.
  */
 export class Lane {
   readonly #clock: Clock;
@@ -42,7 +44,8 @@ export class Lane {
   #waiting = new Queue<Waiting>();
   #running = 0;
   /** The running handlers that count. */
-  #round = { running: 0, hasAnswer: false };
+  #round = { running: 0 };
+  #silentHolds = 0;
   #expectedBytes = GUESSED_BYTES;
   #awaitsPong = false;
   /** It is set while the lane is held back. */
@@ -103,7 +106,7 @@ export class Lane {
         hasReplied = true;
         this.#running--;
         round.running--;
-        this.#round.hasAnswer = true;
+        this.#silentHolds = 0;
         this.#expectedBytes +=
           WEIGHT * (Math.max(leastBytes, Buffer.byteLength(given[1])) - this.#expectedBytes);
         this.wake();
@@ -120,8 +123,8 @@ export class Lane {
     this.#awaitsPong = true;
     reader.ping(() => {
       this.#awaitsPong = false;
-      if (!this.#round.hasAnswer) this.#expectedBytes /= 2;
-      this.#round = { running: 0, hasAnswer: false };
+      if (++this.#silentHolds >= SILENT_HOLDS) this.#expectedBytes /= 2;
+      this.#round = { running: 0 };
       this.wake();
     });
   }

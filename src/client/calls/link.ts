@@ -8,7 +8,15 @@ import { unawaited } from '../../platform/unawaited.ts';
 import { SILENCE_MS, type Delivery } from '../worker/owners.ts';
 import { lastTicketNumber, noteTicketNumber } from '../worker/tickets.ts';
 import { Lane } from './lane.ts';
-import { parseFrame, type Call, type Frame, type Reply, type SentCall, type SentReply } from './messages.ts';
+import {
+  errorReply,
+  parseFrame,
+  type Call,
+  type Frame,
+  type Reply,
+  type SentCall,
+  type SentReply,
+} from './messages.ts';
 import { CALL_LIMITS } from './options.ts';
 import { Outbox } from './outbox.ts';
 
@@ -16,6 +24,8 @@ import { Outbox } from './outbox.ts';
 const FULL_FRAME = 256 * 1024;
 /** What a call or a reply adds to a frame besides its texts, in characters. */
 const OVERHEAD = 200;
+/** A reply of up to this many characters, as every refusal is, takes no more room than the error that would replace it. */
+const SMALL_REPLY = 1_000;
 /** Escapes can make a key six times as long in a frame, and a full frame can have three bytes for each character. */
 export const MAX_FRAME_BYTES = 16 * CALL_LIMITS.bytes;
 /** A link closes once it has carried nothing for one to two such periods, before a firewall may forget it, ms. */
@@ -98,13 +108,9 @@ export class Link {
   opened(socket: WebSocket): void {
     this.#socket = socket;
     this.#phase = 'open';
-    this.#outbox = new Outbox(socket, {
-      clock: this.#options.clock,
-      onRead: () => {
-        for (const lane of this.#lanes.values()) lane.wake();
-        if (this.#unsent.size > 0) this.#flushSoon();
-      },
-      onStalled: () => socket.terminate(),
+    this.#outbox = new Outbox(socket, () => {
+      for (const lane of this.#lanes.values()) lane.wake();
+      if (this.#unsent.size > 0) this.#flushSoon();
     });
     socket.on('pong', () => this.#onPong.splice(0).forEach((onPong) => onPong()));
     socket.on('message', (data: Buffer) => this.#read(data.toString()));
@@ -207,9 +213,11 @@ export class Link {
 
   async #answer(id: number, call: Call, waitMs: number): Promise<void> {
     this.#answering++;
-    const reply = await this.#options.take(call, waitMs, this.#laneOf(call));
+    const answer = await this.#options.take(call, waitMs, this.#laneOf(call));
     this.#answering--;
     if (this.#phase !== 'open') return;
+    const isFull = this.#outbox!.replyBytes >= CALL_LIMITS.unreadBytesAtMost;
+    const reply = isFull && answer[1].length > SMALL_REPLY ? droppedReply() : answer;
     this.#hasReplied = true;
     this.#replies.push([id, ...reply]);
     this.#replySize += OVERHEAD + reply[1].length;
@@ -292,4 +300,9 @@ export class Link {
     for (const lane of this.#lanes.values()) lane.close();
     this.#options.onSpent();
   }
+}
+
+function droppedReply(): Reply {
+  const message = `the handler has run, but its answer was dropped, because ${CALL_LIMITS.unreadBytesAtMost} bytes of answers were waiting for this caller: make fewer such calls at once`;
+  return errorReply(new EvenkeelError('outcome_unknown', message, { outcome: 'unknown' }));
 }

@@ -8,8 +8,8 @@ export const CALL_LIMITS = {
   openBytes: 64 * 2 ** 20,
   /** The answers that another worker has not read, with those expected for it, beyond which its calls wait. */
   unreadBytes: 32 * 2 ** 20,
-  /** The unread answers beyond which a worker that has stopped reading loses its link. Running handlers can add that much. */
-  unreadBytesAtMost: 128 * 2 ** 20,
+  /** The unread answers beyond which a further one is dropped. Only slow handlers that have begun together can add that much. */
+  unreadBytesAtMost: 512 * 2 ** 20,
   /** How many handlers may call each other in a row. It ends a circle that no time limit would, since each call has its own. */
   depth: 64,
 } as const;

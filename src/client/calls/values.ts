@@ -28,12 +28,15 @@ export function decodeValue(json: string): unknown {
   return json === '' ? undefined : JSON.parse(json);
 }
 
-/** Returns an object without the fields that a call would refuse. Another value that it would refuse becomes `undefined`. */
-export function withoutBadFields(value: unknown): unknown {
+/** Returns a value without the parts that a call would refuse. Each of those becomes `undefined`. */
+export function withoutBadFields(value: unknown, parents: readonly unknown[] = []): unknown {
   if (findBadValue(value, RULES) === null) return value;
-  if (Object.prototype.toString.call(value) !== '[object Object]') return undefined;
-  const fields = Object.entries(value as object);
-  return Object.fromEntries(fields.filter(([, field]) => findBadValue(field, RULES) === null));
+  if (parents.includes(value)) return undefined;
+  const clean = (part: unknown): unknown => withoutBadFields(part, [...parents, value]);
+  if (Array.isArray(value)) return value.map(clean);
+  if (Object.prototype.toString.call(value) !== '[object Object]' || hidesContent(value as object))
+    return undefined;
+  return Object.fromEntries(Object.entries(value as object).map(([name, field]) => [name, clean(field)]));
 }
 
 function stringify(value: unknown, what: string): string {
@@ -58,15 +61,12 @@ function hidesContent(object: object): boolean {
   const isBuiltIn = Object.prototype.toString.call(object) !== '[object Object]';
   const isIterable = Symbol.iterator in object;
   if (Object.keys(object).length > 0) return isBuiltIn && (isIterable || isError(object));
-  return isBuiltIn || isIterable || hasGetter(Object.getPrototypeOf(object) as object);
+  return isBuiltIn || isIterable || hasMembers(Object.getPrototypeOf(object) as object);
 }
 
-/** The last prototype does not count, since it has the getter `__proto__`. */
-function hasGetter(prototype: object): boolean {
+/** Whether a class has methods or getters. The last prototype is that of every object, and does not count. */
+function hasMembers(prototype: object): boolean {
   const parent = Object.getPrototypeOf(prototype) as object | null;
   if (parent === null) return false;
-  return (
-    Object.values(Object.getOwnPropertyDescriptors(prototype)).some((field) => 'get' in field) ||
-    hasGetter(parent)
-  );
+  return Reflect.ownKeys(prototype).some((name) => name !== 'constructor') || hasMembers(parent);
 }

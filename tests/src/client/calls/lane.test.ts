@@ -36,11 +36,18 @@ it('a caller that does not read gets 128 handlers, however slow they are, and th
   expect(JSON.parse(seen.replies[0]![1])).toMatchObject({ code: 'unavailable', data: { reason: 'late' } });
 });
 
-it('handlers that wait for a later call hold it back for less than a second', async () => {
+it('handlers that wait for a later call hold it back for less than two seconds', async () => {
   const { clock, seen, add } = rig({ reads: true });
   add(10_000);
-  await clock.advance(700);
+  await clock.advance(1_600);
   expect(seen.begun).toHaveLength(10_000);
+});
+
+it('slow handlers begin at a steady pace, since their answers may be large', async () => {
+  const { clock, seen, add } = rig({ reads: true });
+  add(10_000);
+  await clock.advance(650);
+  expect(seen.begun).toHaveLength(7 * 128);
 });
 
 it('small answers let a burst in, and large ones keep it out, also after earlier small ones', async () => {

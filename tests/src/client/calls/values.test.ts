@@ -15,8 +15,17 @@ class Money {
     return this.#cents;
   }
 }
-class Ping {
-  describe() {}
+class Secret {
+  #text = 'a';
+  reveal() {
+    return this.#text;
+  }
+}
+// oxlint-disable-next-line typescript/no-extraneous-class -- a message may be an instance without members
+class Ping {}
+class Result {
+  rowCount = 1;
+  types = { parse() {} };
 }
 class Tags extends Set {
   owner = 'ann';
@@ -37,12 +46,12 @@ it.each<[string, unknown]>([
   ['an iterator', [1].values()],
   ['URLSearchParams', new URLSearchParams('a=1')],
   ['an instance with only private fields', new Money()],
+  ['an instance whose methods hide its fields', new Secret()],
   ['NaN', NaN],
   ['a boxed NaN', Object(NaN)],
   ['Infinity', -Infinity],
   ['a BigInt', 1n],
   ['an invalid Date', new Date(NaN)],
-  ['a function', () => {}],
   ['a symbol', Symbol('a')],
   ['a circle', circle],
   ['an array with a named property', Object.assign([1], { total: 1 })],
@@ -60,6 +69,7 @@ it.each<[string, unknown, unknown]>([
   ['undefined', undefined, undefined],
   ['undefined inside', { none: undefined, list: [undefined] }, { list: [null] }],
   ['an instance with plain fields', new Line(), { count: 2 }],
+  ["a driver's result, which has functions", new Result(), { rowCount: 1, types: {} }],
   ['an instance without fields', new Ping(), {}],
   ['an object without a prototype', Object.assign(Object.create(null), { n: 1 }), { n: 1 }],
   ['any text', { '\0\ud800': '\udc00\0' }, { '\0\ud800': '\udc00\0' }],
@@ -71,6 +81,17 @@ it.each<[string, unknown, unknown]>([
 });
 
 it("an error's data keeps the fields that JSON can carry", () => {
-  const error = Object.assign(new Error('no'), { data: { has: 3, tags: new Set([1]), rate: NaN } });
-  expect(Reflect.get(decodeError(encodeError(error)), 'data')).toStrictEqual({ has: 3 });
+  const error = Object.assign(new Error('no'), {
+    data: { has: 3, tags: new Set([1]), quota: { used: 5, limit: NaN }, circle },
+  });
+  expect(Reflect.get(decodeError(encodeError(error)), 'data')).toStrictEqual({
+    has: 3,
+    quota: { used: 5 },
+    circle: {},
+  });
+});
+
+it('a call refuses a function outside an instance', () => {
+  for (const value of [() => {}, { done() {} }, [new Result(), () => {}]])
+    expect(() => encodeValue(value, 'it')).toThrow('is a function');
 });
