@@ -154,14 +154,16 @@ const lastCopyGoesBack: Scene = async (site, random) => {
 const twoGoBack: Scene = async (site, random) => {
   const { world, layer } = site;
   const putBacks = [];
-  for (const id of random.shuffle(site.ids).slice(0, 2)) {
+  const byLength = random.shuffle(site.ids);
+  for (const id of byLength.slice(0, 2)) {
     putBacks.push(layer.snapshot(id));
-    await world.pause(random.pick([0, 10_000]));
+    await world.pause(random.pick([0, 10_000, 10_000]));
   }
   await world.pause(10_000);
   for (const id of site.ids) await site.end(id, 'power');
   for (const putBack of putBacks) putBack({ keepsNotes: true });
-  for (const id of random.shuffle(site.ids)) {
+  // The hardest order is the shortest log first, since the leadership then passes through both short ones.
+  for (const id of random.chance(0.5) ? byLength : random.shuffle(site.ids)) {
     await world.pause(random.pick([0, 2_000, 40_000]));
     await site.powerOn(id);
   }

@@ -113,12 +113,10 @@ export class LedShard implements Leadership {
     this.#check = options.check;
     this.#uncomparedForMs = options.uncomparedForMs ?? (() => null);
     this.#acknowledgedBefore = options.acknowledgedBefore ?? 0;
-    const isUncompared = this.#uncomparedForMs() !== null;
-    // Only an unclean stop loses records. Otherwise the note is that of a log which an operator has given up.
-    const hasGoneBack = isUncompared && options.hasLostRecords === true;
+    const hasGoneBack = options.hasLostRecords === true;
     this.#opening = new Opening(
       { epoch: row.epoch, lastEpoch: log.epochBefore(log.end), end: log.end, hasGoneBack },
-      isUncompared,
+      this.#uncomparedForMs() !== null,
       before === undefined ? undefined : before.#opening,
     );
     this.#set = new InSyncSet({

@@ -29,7 +29,7 @@ export interface ShardKeeperOptions {
   readonly clock: Clock;
   readonly records: ShardLogs;
   readonly discards: Pick<Discards, 'mustKeep' | 'drop'>;
-  readonly catalog: Pick<Catalog, 'noteAcknowledged' | 'acknowledgedEnd' | 'hasLostRecords'>;
+  readonly catalog: Pick<Catalog, 'noteAcknowledged' | 'acknowledgedEnd' | 'hasLostRecords' | 'noteDropped'>;
   readonly view: BrokerView;
   /** The map in which the keeper lists the leaderships. */
   readonly led?: Map<string, LedShard>;
@@ -218,6 +218,7 @@ export class ShardKeeper {
         const keep = await discards.mustKeep(own);
         if (!isCurrent()) return;
         await discards.drop(shard, keep);
+        this.#options.catalog.noteDropped(shard);
       }
       if (row === undefined) return;
     }
@@ -301,6 +302,7 @@ export class ShardKeeper {
     if (!keep && beginAt === undefined && (end === 0 || end > log.start)) return log.truncate(end);
     this.#unfollow(log.shard);
     await discards.drop(log.shard, keep);
+    catalog.noteDropped(log.shard);
     this.#carryOut(log.shard);
   }
 

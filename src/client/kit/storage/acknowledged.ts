@@ -37,6 +37,11 @@ export class Acknowledged {
     return resourceRevision === log.resourceRevision && log.end < end;
   }
 
+  /** Forgets the mark of a log that is given up. Returns whether there was one. */
+  forget(shard: string): boolean {
+    return this.#marks.delete(shard);
+  }
+
   /** Returns the marks of these shards. */
   marksOf(shards: ReadonlyMap<string, unknown>): Mark[] {
     return [...this.#marks.values()].filter(([shard]) => shards.has(shard));

@@ -87,6 +87,11 @@ export class Catalog {
     return this.#acknowledged.isShort(log);
   }
 
+  /** Notes that a log has been dropped, so that the next one does not seem to have lost its records. */
+  noteDropped(shard: string): void {
+    if (this.#acknowledged.forget(shard)) this.#changes++;
+  }
+
   /** Call this with every heartbeat that got a response. */
   beat(): void {
     if (this.#unleased.size === 0 || ++this.#beatsSinceUnleased < BEATS_TO_CATCH_UP) return;

@@ -7,4 +7,9 @@ export const discardsOf = (records: ShardLogs) => ({
 });
 
 /** Stands in for the notes of a broker that has acknowledged nothing. */
-export const NO_CATALOG = { noteAcknowledged() {}, acknowledgedEnd: () => 0, hasLostRecords: () => false };
+export const NO_CATALOG = {
+  noteAcknowledged() {},
+  noteDropped() {},
+  acknowledgedEnd: () => 0,
+  hasLostRecords: () => false,
+};
