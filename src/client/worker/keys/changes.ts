@@ -9,6 +9,8 @@ import { Uses } from './uses.ts';
 const SAVE_AFTER_MS = { least: 15_000, most: 24_000, step: 100 };
 /** The pause after a failed save, ms. It keeps its slot in the queue for `slotMs` of it. */
 const RETRY = { slotMs: 100, restMs: 900 };
+/** A call that has run for this long may have answered for changes while it goes on, as a socket does, ms. */
+const ANSWERS_EARLY_MS = 1_000;
 
 interface Subject {
   readonly name: string;
@@ -182,7 +184,7 @@ export class Changes {
   readonly #onTurn = (): void => queueMicrotask(() => this.#saveInGap());
 
   get #mayLoseAnswered(): boolean {
-    return this.#hasAnswered || this.#uses.isHeld;
+    return this.#hasAnswered || this.#uses.hasRunFor(ANSWERS_EARLY_MS);
   }
 
   get #isDue(): boolean {

@@ -53,10 +53,12 @@ export class Uses {
     return this.#running > 0;
   }
 
-  /** Whether a call has run for so long that it answers for its changes while it goes on, as a socket does. */
-  get isHeld(): boolean {
+  /** Whether a call that still runs began at least this long ago. */
+  hasRunFor(ms: number): boolean {
     const [oldest] = this.#young;
-    return this.#running > this.#young.size || (oldest !== undefined && !this.#isYoung(oldest));
+    return (
+      this.#running > this.#young.size || (oldest !== undefined && this.#clock.now() - oldest.beganAtMs >= ms)
+    );
   }
 
   get isSearching(): boolean {
@@ -65,7 +67,7 @@ export class Uses {
 
   get isInGap(): boolean {
     for (const use of this.#young) {
-      if (this.#isYoung(use)) return false;
+      if (this.#clock.now() - use.beganAtMs < HOLDS_MS) return false;
       this.#age(use);
     }
     return true;
@@ -117,7 +119,7 @@ export class Uses {
     if (search === null) return;
     const nowMs = this.#clock.now();
     const isInGap = this.isInGap;
-    const { isHeld } = this;
+    const isHeld = this.#running > this.#young.size;
     const isOverdue =
       search.waiting !== null && nowMs - search.waitFromMs >= (isHeld ? HELD_WAIT_MS : HOLDS_MS);
     if (isInGap || isOverdue) {
@@ -130,10 +132,6 @@ export class Uses {
       search.waitFromMs = nowMs;
     }
     if (!this.#timer.isSet) this.#timer.set(() => this.#review(), REVIEW_MS);
-  }
-
-  #isYoung({ beganAtMs }: Use): boolean {
-    return this.#clock.now() - beganAtMs < HOLDS_MS;
   }
 
   #age(use: Use): void {

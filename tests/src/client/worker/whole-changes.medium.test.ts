@@ -148,6 +148,20 @@ it.each([0, 250, 500, 750])(
   },
 );
 
+it('a worker that is cut off stores the changes of calls that have answered and go on', async () => {
+  const { world, clock, seen, use } = await startBank();
+  for (let atMs = 0; atMs < 10_000; atMs += 100)
+    clock.setTimeout(() => {
+      use('a', (account) => {
+        seen.answered = account.given = ++account.taken;
+        return sleep(clock, 60_000);
+      }).catch(() => {});
+    }, atMs);
+  for (const { process } of world.nodes) process.stall();
+  await world.advance(10_000);
+  expect([seen.answered > 10, seen.stored]).toEqual([true, seen.answered]);
+});
+
 it('a worker that is cut off stores its keys although onShard is slow to return', async () => {
   const { world, seen, keepBusy } = await startBank({ onShard: () => new Promise(() => {}) });
   keepBusy(2_000);
