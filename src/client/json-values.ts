@@ -37,6 +37,12 @@ export function refusedInstance(object: object): string {
   return `an instance of ${name}: use a plain object or an array, or give it toJSON`;
 }
 
+/** Another realm, such as that of a test runner, has an `Object.prototype` of its own. */
+export function isPlain(object: object): boolean {
+  const prototype = Object.getPrototypeOf(object) as object | null;
+  return prototype === Object.prototype || prototype === null || Object.getPrototypeOf(prototype) === null;
+}
+
 function findProblem(given: unknown, name: string | number, search: Search): Problem | null {
   const { rules, parents } = search;
   const value = hasToJson(given) ? given.toJSON(String(name)) : given;
@@ -67,13 +73,10 @@ function findInArray(items: readonly unknown[], search: Search): Problem | null 
 
 function findInObject(object: object, search: Search): Problem | null {
   const { rules } = search;
-  const prototype = Object.getPrototypeOf(object) as object | null;
-  // Another realm, such as that of a test runner, has an `Object.prototype` of its own.
-  const isPlain =
-    prototype === Object.prototype || prototype === null || Object.getPrototypeOf(prototype) === null;
-  const refused = isPlain ? null : found(rules.instance(object));
+  const isInstance = !isPlain(object);
+  const refused = isInstance ? found(rules.instance(object)) : null;
   if (refused !== null) return refused;
-  search.instances += Number(!isPlain);
+  search.instances += Number(isInstance);
   for (const name of Object.keys(object)) {
     const value = (object as Record<string, unknown>)[name];
     // A property that is left out is still `undefined` when it is read.
@@ -81,7 +84,7 @@ function findInObject(object: object, search: Search): Problem | null {
       value === undefined ? null : (found(rules.text?.(name)) ?? findProblem(value, name, search));
     if (problem !== null) return below(name, problem);
   }
-  search.instances -= Number(!isPlain);
+  search.instances -= Number(isInstance);
   return null;
 }
 

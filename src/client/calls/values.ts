@@ -2,7 +2,7 @@
 import { isBoxedPrimitive } from 'node:util/types';
 import { EvenkeelError } from '../../errors.ts';
 import { describeThrown, isError } from '../../platform/thrown.ts';
-import { findBadValue, refusedInstance, type JsonRules } from '../json-values.ts';
+import { findBadValue, isPlain, refusedInstance, type JsonRules } from '../json-values.ts';
 import { CALL_LIMITS } from './options.ts';
 
 const RULES: JsonRules = {
@@ -28,15 +28,19 @@ export function decodeValue(json: string): unknown {
   return json === '' ? undefined : JSON.parse(json);
 }
 
-/** Returns a value without the parts that a call would refuse. Each of those becomes `undefined`. */
-export function withoutBadFields(value: unknown, parents: readonly unknown[] = []): unknown {
+/**
+ * Returns a value without the parts that a call would refuse. Each of those becomes `undefined`. An instance with such a part goes
+ * whole, since it may be a socket or a request, whose insides are not meant for the caller.
+ */
+export function withoutBadFields(value: unknown, seen = new Set<unknown>()): unknown {
   if (findBadValue(value, RULES) === null) return value;
-  if (parents.includes(value)) return undefined;
-  const clean = (part: unknown): unknown => withoutBadFields(part, [...parents, value]);
-  if (Array.isArray(value)) return value.map(clean);
-  if (Object.prototype.toString.call(value) !== '[object Object]' || hidesContent(value as object))
-    return undefined;
-  return Object.fromEntries(Object.entries(value as object).map(([name, field]) => [name, clean(field)]));
+  if (typeof value !== 'object' || value === null || seen.has(value)) return undefined;
+  seen.add(value);
+  if (Array.isArray(value)) return value.map((item) => withoutBadFields(item, seen));
+  if (!isPlain(value)) return undefined;
+  return Object.fromEntries(
+    Object.entries(value).map(([name, field]) => [name, withoutBadFields(field, seen)]),
+  );
 }
 
 function stringify(value: unknown, what: string): string {

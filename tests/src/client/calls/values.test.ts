@@ -91,6 +91,14 @@ it("an error's data keeps the fields that JSON can carry", () => {
   });
 });
 
+it("an error's data may be a web of objects, and shows nothing of an instance that cannot be sent", () => {
+  const users = Array.from({ length: 30 }, (_, id) => ({ id, friends: [] as unknown[] }));
+  for (const user of users) user.friends.push(...users);
+  const request = Object.assign(new Line(), { token: 'secret', sockets: new Set() });
+  const json = encodeError(Object.assign(new Error('no'), { data: { users, request } }));
+  expect([json.includes('"id":29'), json.includes('secret')]).toEqual([true, false]);
+});
+
 it('a call refuses a function outside an instance', () => {
   for (const value of [() => {}, { done() {} }, [new Result(), () => {}]])
     expect(() => encodeValue(value, 'it')).toThrow('is a function');
