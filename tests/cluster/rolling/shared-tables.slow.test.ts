@@ -79,8 +79,8 @@ describe.skipIf(release.isMissing)(`the stores of ${release.title} and of this r
       await Promise.all(added.map((item) => onAllKeys(writer, (cart) => cart.items.push(item))));
       items.push(...added);
     }
-    // Only the new release calls the function, which it has added to the tables of either release.
-    expect(callers).toEqual(new Set(['new']));
+    // Each release calls the function for shared updates, whichever has created the tables.
+    expect(callers).toEqual(new Set(ages));
     await onAllKeys(first, (_, change) => change.setAlarm(LATER));
     expect(await onAllKeys(second, (_, change) => change.alarm)).toEqual(KEYS.map(() => LATER));
     await onAllKeys(second, (_, change) => change.setAlarm(0));
