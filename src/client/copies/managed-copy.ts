@@ -348,7 +348,8 @@ export class ManagedCopy<C extends Copy> {
       const { position } = this.entry;
       const { row } = role;
       const uncomparedForMs = uncompared.forMs(shard);
-      const hasGoneBack = uncomparedForMs !== null && this.entry.hasGoneBack === true;
+      const hasGoneBack =
+        uncomparedForMs !== null && this.entry.hasGoneBack === true && row.durable !== false;
       const start = { epoch: row.epoch, ...asLogPosition(position), hasGoneBack };
       const opening = (this.#opening = new Opening(start, uncomparedForMs !== null));
       const verdict = await compare(engine, { row, view: client.view, position, opening, uncomparedForMs });

@@ -113,7 +113,7 @@ export class LedShard implements Leadership {
     this.#check = options.check;
     this.#uncomparedForMs = options.uncomparedForMs ?? (() => null);
     this.#acknowledgedBefore = options.acknowledgedBefore ?? 0;
-    const hasGoneBack = options.hasLostRecords === true;
+    const hasGoneBack = options.hasLostRecords === true && row.durable !== false;
     this.#opening = new Opening(
       { epoch: row.epoch, lastEpoch: log.epochBefore(log.end), end: log.end, hasGoneBack },
       this.#uncomparedForMs() !== null,

@@ -142,9 +142,10 @@ export class InSyncSet {
 
   /**
    * Whether the cluster takes the copy for one with every acknowledged record. A copy that has just left the set may be
-   * eligible before the watch shows that.
+   * eligible before the watch shows that. The copies of an ephemeral shard join the set without its records.
    */
   countsAsComplete(copy: string): boolean {
+    if (this.row.durable === false) return false;
     return this.required.includes(copy) || (this.refusal !== null && isComplete(this.row, copy));
   }
 
