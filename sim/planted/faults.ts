@@ -916,7 +916,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     edits: [
       {
         file: 'src/client/worker/shards.ts',
-        find: 'this.#isClosing = this.#preparations === null && handlers.onCall === undefined;',
+        find: 'this.#isClosing = this.#preparations === null;',
         replace: '',
       },
     ],

@@ -118,13 +118,12 @@ it('a release whose fault has passed rolls out, although only its first shard ha
 });
 
 it('a sound release rolls out if it has got a second, silent shard before it halted for its first', async () => {
-  let bad: number | undefined;
   let isBusy = false;
   const { world, run, first } = await rollout(
     (_id, _request, shard) => shard === bad,
     (shard) => isBusy && (shard === bad || !silent.includes(shard)),
   );
-  bad = first.shards()[0]!.shard;
+  const bad = first.shards()[0]!.shard;
   await world.outcome(world.joined.get('old0')!.close());
   const silent = ['new0', 'new1'].flatMap((id) =>
     world.joined
