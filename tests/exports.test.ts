@@ -39,7 +39,7 @@ const EXPORTS = {
       ConnectionOptions CopiesOptions Copy CopyAddress CopyAddressMessage CopyReportMessage CopyState
       CopyStatus DiscardMessage DiskHealth DiskSpace DroppedLog EpochStarts ErrorCode ExitOptions FailedCopy
       Follower Following FoundLog GateOptions
-      HandleOptions HistoryPosition IncomingShard Inventory InventoryResource KeptMessage
+      HistoryPosition IncomingShard Inventory InventoryResource KeptMessage
       KeyCall KeyShard KeyedState Lifecycle LinksMessage LoadReportMessage LocalCopy LogId LogStorage
       ManagedCopies MessageOf Move Net NewCopy NewShard NoteName OwnedShard Owner
       Peer Position Progress ProxyOptions Random

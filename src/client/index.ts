@@ -64,13 +64,7 @@ export type { AnswerOf, CallOptions, MessageOf } from './calls/options.ts';
 export type { ExitOptions } from './worker/exit.ts';
 export type { KeyCall, KeyedState, KeyShard, StateByKeyOptions } from './worker/keys/options.ts';
 export { stateByKey } from './worker/keys/state-by-key.ts';
-export type {
-  HandleOptions,
-  RequestKey,
-  RequestRoute,
-  ServeOptions,
-  UpgradeOptions,
-} from './http/options.ts';
+export type { RequestKey, RequestRoute, ServeOptions, UpgradeOptions } from './http/options.ts';
 export { proxyRequest, proxyUpgrade, type ProxyOptions } from './http/proxy.ts';
 export { connectRouter, type Router, type RouterOptions } from './router/router.ts';
 export type { Follower, Target } from './router/routes.ts';

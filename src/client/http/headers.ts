@@ -69,19 +69,18 @@ export function endToEnd(headers: IncomingHttpHeaders): OutgoingHttpHeaders {
 }
 
 /**
- * Returns the headers with which a request is forwarded, by their names in lower case. They lack the changes of
- * middleware, which the owner will make itself.
+ * Returns the headers with which a request is forwarded, by their names in lower case. They lack the program's
+ * changes to `headers`, which the owner will make itself.
  */
 export function forwardedHeaders(request: IncomingMessage): OutgoingHttpHeaders {
   const { rawHeaders } = request;
   const named = namedByConnection(request);
   const kept: Record<string, string | string[]> = {};
   for (let at = 0; at < rawHeaders.length; at += 2) {
-    const spelled = rawHeaders[at]!;
-    const name = spelled === ':authority' ? 'host' : spelled.toLowerCase();
+    const name = rawHeaders[at]!.toLowerCase();
     const value = rawHeaders[at + 1]!;
     // `Expect` is dropped, since this worker has already sent "100 Continue" to the caller.
-    const isDropped = HOP_BY_HOP.has(name) || name === 'expect' || name === CALLER_HEADER || name[0] === ':';
+    const isDropped = HOP_BY_HOP.has(name) || name === 'expect' || name === CALLER_HEADER;
     if (isDropped || named.includes(name)) continue;
     const earlier = Object.hasOwn(kept, name) ? kept[name] : undefined;
     if (earlier === undefined) kept[name] = value;

@@ -7,12 +7,12 @@ let putBack: (() => void) | null = null;
 /**
  * Keeps the event that Node is about to emit for a request from the server's listeners.
  *
- * @param onHeld Gets a function that emits the event after all, and the event's arguments.
+ * @param onHeld Gets the event's arguments.
  */
 export function holdBack(
   server: EventEmitter,
   request: IncomingMessage,
-  onHeld: (deliver: () => void, args: readonly unknown[]) => void,
+  onHeld: (args: readonly unknown[]) => void,
 ): void {
   putBack?.();
   const own = Object.getOwnPropertyDescriptor(server, 'emit');
@@ -24,7 +24,7 @@ export function holdBack(
   server.emit = (event: string | symbol, ...args: unknown[]): boolean => {
     putBack?.();
     if (args[0] !== request) return server.emit(event, ...args);
-    onHeld(() => server.emit(event, ...args), args);
+    onHeld(args);
     return true;
   };
   // Node emits the event at once, or never if it answers the request itself.

@@ -42,7 +42,7 @@ export interface ActiveShard<Name extends string = string, State = undefined> ex
 }
 
 /**
- * A shard as the work of `run` and `handle` gets it. Its `signal` does not abort when a hand-over begins, so
+ * A shard as the work of `run` and `handleUpgrade` gets it. Its `signal` does not abort when a hand-over begins, so
  * the work can finish. The hand-over aborts it once the shard's requests have ended, or their time is over.
  */
 export interface ServedShard<Name extends string = string, State = undefined> extends ActiveShard<
