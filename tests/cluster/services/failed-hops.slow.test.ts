@@ -1,11 +1,10 @@
-import { once } from 'node:events';
-import { Agent, type IncomingMessage, type ServerResponse } from 'node:http';
+import { Agent, type IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { takeHop } from '../../../src/client/http/hop-proof.ts';
 import { RequestCounts } from '../../../src/client/worker/request-counts.ts';
 import { until } from '../../support/processes/cluster.ts';
-import { startHttpService } from '../../support/worlds/http-service.ts';
+import { startHttpService, watchOpenRequests } from '../../support/worlds/http-service.ts';
 
 function watchFailedHops() {
   const spy = vi.spyOn(RequestCounts.prototype, 'hopFailed');
@@ -25,8 +24,10 @@ describe('a hop counts against its owner', () => {
 
   it('if another worker refuses at its address', async () => {
     const [failed, { service, w1, w2 }] = [watchFailedHops(), await startHttpService()];
+    const mark = new WeakMap<IncomingMessage, string>();
+    service.before = async ({ id, request }) => id === 'w1' && mark.set(request, takeHop(request)!.mark);
     w1.server.removeAllListeners('request').on('request', (request, response) => {
-      const refusal = { 'evenkeel-refused': takeHop(request)!.mark, 'evenkeel-refused-by': 'another-key' };
+      const refusal = { 'evenkeel-refused': mark.get(request), 'evenkeel-refused-by': 'another-key' };
       response.writeHead(421, refusal).end();
     });
     service.options = { timeoutMs: 1_000 };
@@ -42,13 +43,16 @@ describe('a hop counts against its owner', () => {
 
   it('not if the caller leaves while the connection opens', async () => {
     const [failed, { service, w2 }] = [watchFailedHops(), await startHttpService()];
+    const open = watchOpenRequests();
     const call = w2.open().on('error', () => {});
     const agent = new Agent();
     agent.createConnection = () => (call.destroy(), Object.assign(new Socket(), { connecting: true }));
     service.options = { agent };
+    const arrival = Promise.withResolvers<IncomingMessage>();
+    service.before = async ({ request }) => arrival.resolve(request);
     call.end();
-    const [, response] = (await once(w2.server, 'request')) as [IncomingMessage, ServerResponse];
-    await until('the end of the call', async () => response.destroyed && service.open === 0);
+    const { socket } = await arrival.promise;
+    await until('the end of the call', async () => socket.destroyed && open() === 0);
     expect(failed).toEqual([]);
   });
 });

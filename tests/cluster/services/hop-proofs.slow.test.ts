@@ -12,7 +12,7 @@ import { prove } from '../../../src/client/http/hop-proof.ts';
 import { startTestCluster } from '../../../src/testing/index.ts';
 import { TestAuthority } from '../../support/certificates.ts';
 
-const WORKER = join(import.meta.dirname, '../../support/processes/handling-worker.mjs');
+const WORKER = join(import.meta.dirname, '../../support/processes/tls-worker.mjs');
 
 async function startOwner() {
   const cluster = await startTestCluster({ leaseMs: 60_000, timeoutMs: 60_000 });
@@ -36,7 +36,7 @@ async function startOwner() {
   return { cluster, authority, keys, owner, ask };
 }
 
-it("an owner that has never called handle takes a long upload, with its caller's address and certificate", async () => {
+it("an owner takes a long upload, with its caller's address and certificate", async () => {
   const { cluster, authority, keys, ask } = await startOwner();
   const server = createServer({ ...keys, requestCert: true, rejectUnauthorized: false });
   onTestFinished(() => server.close().closeAllConnections());

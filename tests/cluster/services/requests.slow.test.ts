@@ -1,16 +1,15 @@
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import type { IncomingMessage } from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import { connect } from 'node:net';
 import { Readable } from 'node:stream';
-import { json, text } from 'node:stream/consumers';
+import { text } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { MAX_RECORDED_BYTES } from '../../../src/client/http/as-sent.ts';
 import { Latch } from '../../support/fakes/scripted-net.ts';
 import { until } from '../../support/processes/cluster.ts';
-import { startHttpService } from '../../support/worlds/http-service.ts';
+import { startHttpService, watchOpenRequests } from '../../support/worlds/http-service.ts';
 
 const MIB = 1024 * 1024;
 
@@ -85,39 +84,44 @@ describe('any worker', () => {
 
   it('is done with pipelined requests when their caller leaves', async () => {
     const { service, w2 } = await startHttpService();
+    const open = watchOpenRequests();
     service.work = ({ response }) => once(response, 'close');
     const socket = connect(Number(new URL(w2.address).port), '127.0.0.1');
     socket.write('GET / HTTP/1.1\r\nhost: a\r\n\r\n'.repeat(20));
     await until('the work', async () => service.runs.length === 20);
+    expect(open()).toBe(40);
     socket.destroy();
-    await until('the end of every call', async () => service.open === 0);
+    await until('the end of every call', async () => open() === 0);
     expect(service.runs).toHaveLength(20);
   });
 
   it('keeps its own headers behind middleware that wraps writeHead', async () => {
-    const { service, w2 } = await startHttpService();
-    service.before = async ({ response }) => {
+    const { w2 } = await startHttpService();
+    const emit = w2.server.emit.bind(w2.server) as (event: string, ...args: unknown[]) => boolean;
+    const wrap = (response: ServerResponse): void => {
       const writeHead = response.writeHead.bind(response) as (...args: unknown[]) => never;
       response.writeHead = (status, ...rest: unknown[]) =>
         writeHead(status, rest[typeof rest[0] === 'string' ? 1 : 0]);
+    };
+    w2.server.emit = (event: string, ...args: unknown[]) => {
+      if (event === 'request') wrap(args[1] as ServerResponse);
+      return emit(event, ...args);
     };
     const { headers } = await w2.ask('x', { headers: { 'evenkeel-hop': 'mark' } });
     expect(headers['evenkeel-refused']).toBe('mark');
   });
 
-  it('sends a body that a framework has read, and says so if it cannot', async () => {
-    const { service, w1, w2 } = await startHttpService();
-    const headers = { 'content-type': 'application/json' };
-    service.before = async ({ request }) => Object.assign(request, { body: await json(request) });
-    service.work = async ({ request, response }) =>
-      response.end(JSON.stringify(Reflect.get(request, 'body')));
-    expect((await w2.ask('{ "a": "é" }', { headers })).body).toBe('{"a":"é"}');
+  it('refuses a request whose body the function key has read', async () => {
+    const errors: string[] = [];
+    const { service, w1, w2 } = await startHttpService({ onError: ({ message }) => errors.push(message) });
     service.before = ({ request }) => text(request);
-    const long = 'x'.repeat(MAX_RECORDED_BYTES + 1);
-    for (const { ask } of [w1, w2]) expect((await ask(long)).body).toBe('invalid_argument');
-    service.options = { body: Buffer.from(long) };
-    service.work = async ({ request, response }) => response.end(request.headers['content-length']);
-    expect((await w2.ask(long)).body).toBe(String(long.length));
+    const statuses = [(await w1.ask('x')).status, (await w2.ask('x')).status];
+    const error = expect.stringContaining('must not read the body');
+    expect({ statuses, runs: service.runs, errors }).toEqual({
+      statuses: [400, 400],
+      runs: [],
+      errors: [error, error],
+    });
   });
 });
 
@@ -127,7 +131,8 @@ describe('a request whose shard moves', () => {
     const { cluster, service, w2 } = await startHttpService();
     service.before = async ({ id, request }) => {
       if (id !== 'w1') return;
-      await text(request).then((read) => Object.assign(request, { body: read }));
+      // The function `key` must not read the body, so its bytes are dropped before they enter the stream.
+      await new Promise<void>((resolve) => (request.push = (chunk) => (chunk === null && resolve(), true)));
       await cluster.move('one', 0, to);
     };
     return { ...(await w2.ask(body)), runs: service.runs };
@@ -251,9 +256,10 @@ describe('a request that a stopping owner has not read when its shard gets a new
     const { service, w1, w2 } = await startHttpService();
     const backlog = blocked();
     service.options = { idempotent, timeoutMs: 60_000 };
-    service.before = async ({ id }) => id === 'w1' && backlog.pass();
+    const arrival = Promise.withResolvers<void>();
+    service.before = async ({ id }) => id === 'w1' && (arrival.resolve(), backlog.pass());
     const answer = w2.ask('x');
-    await once(w1.server, 'request');
+    await arrival.promise;
     await w1.worker.close();
     return { service, backlog, answer };
   }
@@ -266,11 +272,12 @@ describe('a request that a stopping owner has not read when its shard gets a new
   });
 
   it('also waits for an owner that only hands the shard over', async () => {
-    const { cluster, service, w1, w2 } = await startHttpService();
+    const { cluster, service, w2 } = await startHttpService();
     const backlog = blocked();
-    service.before = async ({ id }) => id === 'w1' && backlog.pass();
+    const arrival = Promise.withResolvers<void>();
+    service.before = async ({ id }) => id === 'w1' && (arrival.resolve(), backlog.pass());
     const answer = w2.ask('x');
-    await once(w1.server, 'request');
+    await arrival.promise;
     await cluster.move('one', 0, 'w3');
     await sleep(2_500);
     backlog.release();
@@ -331,20 +338,12 @@ describe('100 MB', () => {
   it('of an answer wait at the owner for a slow reader, also after the shard has left', async () => {
     const { cluster, service, w2 } = await startHttpService({ handOverMs: 0 });
     const download = source();
-    service.work = ({ response }) => pipeline(download.stream, response);
-    const [answer] = (await once(w2.open().end(), 'response')) as [IncomingMessage];
+    service.work = ({ response }) =>
+      pipeline(download.stream, response.setHeader('content-length', 100 * MIB));
+    const [answer] = (await once(w2.open({ method: 'GET' }).end(), 'response')) as [IncomingMessage];
     expect(await download.stalled()).toBeLessThan(40);
     await cluster.move('one', 0, 'w3');
     await sleep(1_500);
     expect(await digestOf(answer)).toBe(download.digest());
   });
-});
-
-it('a streamed answer whose work has returned keeps no shard that has nothing to save', async () => {
-  const { cluster, service, w1 } = await startHttpService({ onActivate: () => undefined, handOverMs: 100 });
-  service.work = async ({ response }) => {
-    response.write('a');
-    void cluster.move('one', 0, 'w3').then(() => response.end('b'));
-  };
-  expect((await w1.ask()).body).toBe('ab');
 });

@@ -4,23 +4,20 @@ import {
   Agent,
   createServer,
   request as httpRequest,
-  IncomingMessage,
+  type IncomingMessage,
   type OutgoingHttpHeaders,
   type RequestListener,
   type RequestOptions,
   type Server,
-  type ServerResponse,
 } from 'node:http';
-import { connect, createServer as createHttp2Server } from 'node:http2';
 import type { AddressInfo } from 'node:net';
-import { json, text } from 'node:stream/consumers';
+import { text } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import express from 'express';
-import Fastify, { type FastifyInstance } from 'fastify';
+import Fastify from 'fastify';
 import Koa from 'koa';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
-import { MAX_RECORDED_BYTES } from '../../../src/client/http/as-sent.ts';
 import type { Worker } from '../../../src/client/index.ts';
 import { Routes } from '../../../src/client/router/routes.ts';
 import { startTestCluster } from '../../../src/testing/index.ts';
@@ -92,15 +89,11 @@ describe("the caller's address", () => {
       },
     ],
     [
-      'middleware before handle',
-      (worker, server) =>
-        server.on(
-          'request',
-          express().use((request, response) => {
-            const { ip } = request;
-            return worker.handle('one', 'a', request, response, () => response.end(ip));
-          }),
-        ),
+      'the function key',
+      (worker, server) => {
+        server.on('request', (request, response) => response.end(worker.shardFor(request).key));
+        worker.serve(server, { resource: 'one', key: ({ socket }) => socket.remoteAddress });
+      },
     ],
   ])('reaches %s', async (_name, mount) => {
     const headers = { 'x-forwarded-for': '127.0.0.1', 'evenkeel-caller': 'x' };
@@ -120,14 +113,16 @@ describe("the caller's address", () => {
     ],
     [
       'handleUpgrade',
-      (worker, server) =>
+      (worker, server) => {
+        worker.serve(server, { resource: 'one', key: () => null });
         server.on('upgrade', (request, socket, head) => {
           const { remoteAddress = '' } = request.socket;
           const sockets = new WebSocketServer({ noServer: true });
           void worker.handleUpgrade('one', 'a', request, socket, head, () =>
             sockets.handleUpgrade(request, socket, head, (client) => client.send(remoteAddress)),
           );
-        }),
+        });
+      },
     ],
   ])('reaches a WebSocket under %s', async (_name, mount) => {
     for (const address of await start(mount)) {
@@ -227,122 +222,54 @@ it('a header that the function key adds goes with the request', async () => {
   expect([(await ask(addresses[0])).body, (await ask(addresses[1])).body]).toEqual(['w1', 'w2']);
 });
 
-describe('what runs before handle changes a request once', () => {
-  const inExpress: Mount = (worker, server) =>
-    server.on(
-      'request',
-      express().use(express.json({ limit: '1gb' }), (request, response) => {
-        request.body.price *= 100;
-        request.headers['x-seen'] = `${String(request.headers['x-seen'] ?? '')}+`;
-        const work = () => response.json([request.body.price, request.headers['x-seen']]);
-        return worker.handle('one', 'a', request, response, work).catch(({ code }) => response.end(code));
-      }),
-    );
+describe('a request is changed only once', () => {
+  const inExpress = served(
+    express().use(express.json(), (request, response) => {
+      request.body.price *= 100;
+      request.headers['x-seen'] = `${String(request.headers['x-seen'] ?? '')}+`;
+      response.json([request.body.price, request.headers['x-seen']]);
+    }),
+  );
 
   it.each([
     { headers: JSON_TYPE, body: '{"price":5}' },
     { headers: { ...JSON_TYPE, 'Transfer-Encoding': 'chunked' }, body: '{"price":5}' },
     { headers: { ...JSON_TYPE, 'Content-Encoding': 'gzip' }, body: gzipSync('{"price":5}') },
-  ])('in Express: $headers', async ({ headers, body }) => {
+  ])('by middleware of Express: $headers', async ({ headers, body }) => {
     for (const address of await start(inExpress))
       expect((await ask(address, { headers }, body)).body).toBe('[500,"+"]');
   });
 
-  it('in Fastify', async () => {
-    const addresses = await start(async (worker, server) => {
-      const app = Fastify().post<{ Body: { price: number } }>('/', async ({ raw, body }, reply) => {
-        body.price *= 100;
-        reply.hijack();
-        await worker.handle('one', 'a', raw, reply.raw, () => reply.raw.end(String(body.price)), { body });
+  it('by a function key that rewrites its method and path', async () => {
+    const addresses = await start((worker, server) => {
+      server.on('request', (request, response) => response.end(worker.shardFor(request).key));
+      worker.serve(server, {
+        resource: 'one',
+        key(request) {
+          const line = `${request.method} ${request.url}`;
+          Object.assign(request, { method: 'PUT', url: request.url.slice(3) });
+          return line;
+        },
       });
-      await app.ready();
-      server.on('request', (request, response) => app.routing(request, response));
     });
-    for (const address of addresses)
-      expect((await ask(address, { headers: JSON_TYPE }, '{"price":5}')).body).toBe('500');
-  });
-
-  it('under HTTP/2', async () => {
-    const fronts: string[] = [];
-    await start(async (worker, server) => {
-      async function route(request: IncomingMessage, response: ServerResponse): Promise<void> {
-        const body = (await json(request)) as { price: number };
-        body.price *= 100;
-        await worker.handle('one', 'a', request, response, () => response.end(String(body.price)), { body });
-      }
-      server.on('request', (request, response) => void route(request, response));
-      const front = createHttp2Server(route as never).listen(0, '127.0.0.1');
-      onTestFinished(() => void front.close());
-      await once(front, 'listening');
-      fronts.push(`http://127.0.0.1:${(front.address() as AddressInfo).port}`);
-    });
-    for (const front of fronts) {
-      const session = connect(front);
-      onTestFinished(() => session.destroy());
-      expect(await text(session.request({ ':method': 'POST', ...JSON_TYPE }).end('{"price":5}'))).toBe('500');
-    }
-  });
-
-  it('also its method and path', async () => {
-    const addresses = await start((worker, server) =>
-      server.on('request', (request, response) => {
-        const line = `${request.method} ${request.url}`;
-        Object.assign(request, { method: 'PUT', url: request.url!.slice(3) });
-        void worker.handle('one', 'a', request, response, () => response.end(line));
-      }),
-    );
     for (const address of addresses) expect((await ask(address, { path: '/v1/a' })).body).toBe('POST /v1/a');
-  });
-
-  it('or every worker refuses, if the bytes were too many to keep', async () => {
-    const body = JSON.stringify({ price: 5, more: 'x'.repeat(MAX_RECORDED_BYTES) });
-    for (const address of await start(inExpress))
-      expect((await ask(address, { headers: JSON_TYPE }, body)).body).toBe('invalid_argument');
   });
 });
 
-describe('a request that no server has received', () => {
-  async function startApps(options: (body: unknown) => { body?: unknown }) {
-    const apps: FastifyInstance[] = [];
-    await start(async (worker, server) => {
-      const app = Fastify().post('/', async ({ raw, body, ip }, reply) => {
-        const work = () => reply.send({ body, ip });
-        await worker.handle('one', 'a', raw, reply.raw, work, options(body));
-      });
-      apps.push(await app.ready());
-      server.on('request', (request, response) => app.routing(request, response));
-    });
-    const call = { method: 'POST', url: '/', payload: { price: 5 }, remoteAddress: CALLER } as const;
-    return Promise.all(apps.map(async (app) => (await app.inject(call)).json()));
-  }
-  const seen = { body: { price: 5 }, ip: CALLER };
-
-  it("is served on every worker under Fastify's inject", async () => {
-    expect(await startApps((body) => ({ body }))).toEqual([seen, seen]);
-  });
-
-  it('needs the option body only to be passed on', async () => {
-    expect(await startApps(() => ({}))).toMatchObject([seen, { code: 'invalid_argument' }]);
-  });
-
-  it('keeps its headers and body if an adapter has built it without raw headers', async () => {
-    async function adapt(worker: Worker<'one'>, received: IncomingMessage, response: ServerResponse) {
-      const { method, url, headers, socket } = received;
-      const body = await json(received);
-      const work = () => response.end(JSON.stringify([headers['x-user'], body]));
-      const isHop = socket !== response.socket;
-      if (isHop) return worker.handle('one', 'a', received, response, work);
-      const request = Object.assign(new IncomingMessage(socket), { method, url, headers, body });
-      Object.assign(request, { httpVersion: '1.1', httpVersionMajor: 1, complete: true }).push('{}');
-      request.read();
-      return worker.handle('one', 'a', request, response, work);
-    }
-    const addresses = await start((worker, server) =>
-      server.on('request', (request, response) => void adapt(worker, request, response)),
-    );
-    for (const address of addresses)
-      expect((await ask(address, { headers: { ...JSON_TYPE, 'X-User': 'ann' } }, '[1]')).body).toBe(
-        '["ann",[1]]',
-      );
-  });
+it('handleUpgrade refuses to route for a worker that has been given no server', async () => {
+  const errors: unknown[] = [];
+  const [owner] = await start((worker, server) =>
+    server.on('upgrade', (request, socket, head) => {
+      worker
+        .handleUpgrade('one', 'a', request, socket, head, () => {})
+        .catch((error) => {
+          errors.push(error);
+          socket.destroy();
+        });
+    }),
+  );
+  await once(new WebSocket(owner), 'error');
+  expect(errors).toMatchObject([
+    { code: 'invalid_argument', message: expect.stringContaining('exitOnSignal') },
+  ]);
 });

@@ -1,8 +1,7 @@
 import { once } from 'node:events';
 import { createServer, request as httpRequest, type RequestListener } from 'node:http';
-import { connect, createServer as createHttp2Server } from 'node:http2';
+import { createServer as createHttp2Server } from 'node:http2';
 import type { AddressInfo, Server } from 'node:net';
-import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
@@ -19,7 +18,6 @@ async function listen(server: Server): Promise<string> {
 
 /** w1 owns the only shard, whose state is the id of its worker. As with `next()` of Express, nothing waits for the route. */
 async function pair(
-  via: string,
   route: Route,
   { handOverMs = 60_000, ...options }: Partial<ServeOptions<'one'>> & { handOverMs?: number } = {},
 ) {
@@ -36,15 +34,14 @@ async function pair(
       onDeactivate: () => log.push('save'),
       onError: ({ message }) => errors.push(message),
     });
-    if (via === 'serve') worker.serve(server, { resource: 'one', key: ({ url }) => url, ...options });
+    worker.serve(server, { resource: 'one', key: ({ url }) => url, ...options });
     const listener: RequestListener = (request, response) => {
-      const begin = (shard: Parameters<Route>[2]) => void (log.push(id), route(request, response, shard));
-      if (via === 'serve') begin(() => worker.shardFor(request));
-      else void worker.handle('one', 'a', request, response, (shard) => begin(() => shard));
+      log.push(id);
+      route(request, response, () => worker.shardFor(request));
     };
     const ask = (path = '/', init?: RequestInit) =>
       fetch(address + path, init).then(async (answer) => `${answer.status} ${await answer.text()}`);
-    return { server: server.on('request', listener), worker, address, listener, ask };
+    return { server: server.on('request', listener), worker, address, ask };
   }
   const w1 = await start('w1');
   await cluster.settled();
@@ -53,9 +50,9 @@ async function pair(
   return { w1, w2, log, errors, begun, move: () => cluster.move('one', 0, 'w2') };
 }
 
-describe.each(['serve', 'handle'])('behind %s', (via) => {
+describe('behind serve', () => {
   it('a request keeps its shard until its response ends', async () => {
-    const { w2, log, begun, move } = await pair(via, async (_, response, shard) => {
+    const { w2, log, begun, move } = await pair(async (_, response, shard) => {
       await once(shard().leaving, 'abort').then(() => sleep(200));
       log.push('answer');
       response.end(shard().state);
@@ -73,7 +70,7 @@ describe.each(['serve', 'handle'])('behind %s', (via) => {
       if (!response.headersSent) response.setHeader('x-late', '1').writeHead(200);
       response.end('done');
     };
-    const { w1, w2, begun, move } = await pair(via, route, { handOverMs: 100 });
+    const { w1, w2, begun, move } = await pair(route, { handOverMs: 100 });
     const answers = ['/', '/begun'].flatMap((path) =>
       [w1, w2].map(({ ask }) => ask(path, { method: 'POST' }).catch(() => 'cut')),
     );
@@ -84,7 +81,7 @@ describe.each(['serve', 'handle'])('behind %s', (via) => {
 
   it('an event stream ends when its shard leaves or its relay stops, and a download goes on', async () => {
     const finish: (() => void)[] = [];
-    const { w1, w2, errors, move } = await pair(via, ({ url }, response, shard) => {
+    const { w1, w2, errors, move } = await pair(({ url }, response, shard) => {
       response
         .writeHead(200, url === '/file' ? { 'Content-Length': 3 } : { 'Content-Type': 'text/event-stream' })
         .write('a');
@@ -108,14 +105,14 @@ describe.each(['serve', 'handle'])('behind %s', (via) => {
   it('a file name beyond ASCII reaches the caller through another worker', async () => {
     const head =
       'HTTP/1.1 200 OK\r\ncontent-length: 2\r\ncontent-disposition: attachment; filename="résumé.pdf"';
-    const { w2 } = await pair(via, ({ socket }) => socket.end(`${head}\r\n\r\nok`, 'latin1'), {
+    const { w2 } = await pair(({ socket }) => socket.end(`${head}\r\n\r\nok`, 'latin1'), {
       handOverMs: 100,
     });
     expect(await w2.ask()).toBe('200 ok');
   });
 
   it('an early refusal of an upload reaches the caller through another worker', async () => {
-    const { w2 } = await pair(via, (_, response) => response.writeHead(413, { Connection: 'close' }).end());
+    const { w2 } = await pair((_, response) => response.writeHead(413, { Connection: 'close' }).end());
     const body = Buffer.alloc(20_000_000);
     for (let tries = 0; tries < 10; tries++) {
       const call = httpRequest(w2.address, { method: 'POST' }).end(body);
@@ -123,19 +120,6 @@ describe.each(['serve', 'handle'])('behind %s', (via) => {
       call.on('error', () => {}).destroy();
     }
   });
-});
-
-it('handle passes a request of HTTP/2 on with its body', async () => {
-  const { w1, w2 } = await pair('handle', async (request, response) =>
-    response.end(`got ${await text(request)}`),
-  );
-  for (const { listener } of [w1, w2]) {
-    const server = createHttp2Server(listener as never);
-    const session = connect(await listen(server));
-    onTestFinished(() => void (session.destroy(), server.close()));
-    expect(await text(session.request({ ':method': 'POST' }).end('body'))).toBe('got body');
-    expect(await text(session.request())).toBe('got ');
-  }
 });
 
 describe('serve', () => {
@@ -147,7 +131,7 @@ describe('serve', () => {
           ({ state }) => response.end(state),
           ({ code }) => response.end(code),
         );
-    const { w2, log, errors } = await pair('serve', route, {
+    const { w2, log, errors } = await pair(route, {
       key: async ({ url }) => decodeURIComponent(url.slice(1)) || null,
     });
     expect([await w2.ask('/a'), await w2.ask('/'), await w2.ask('/%')]).toEqual([
@@ -161,7 +145,6 @@ describe('serve', () => {
   it('lets ordered requests take turns until their routes answer, even if a caller has left', async () => {
     const ends: (() => void)[] = [];
     const { w1, w2, log, begun } = await pair(
-      'serve',
       (_, response) => ends.push(() => response.end()) && response.flushHeaders(),
       {
         key: ({ url }) => ({ key: url, ordered: true }),
@@ -182,7 +165,7 @@ describe('serve', () => {
   });
 
   it('routes upgrades to a listener that is added later', async () => {
-    const { w1, w2, move } = await pair('serve', () => {});
+    const { w1, w2, move } = await pair(() => {});
     for (const { server, worker } of [w1, w2])
       new WebSocketServer({ server }).on('connection', (client, request) =>
         client.send(worker.shardFor(request).state),
@@ -194,7 +177,7 @@ describe('serve', () => {
   });
 
   it('lets no request wait once the last worker has stopped', async () => {
-    const { w1, w2, errors } = await pair('serve', () => {});
+    const { w1, w2, errors } = await pair(() => {});
     await w2.worker.close();
     await w1.worker.close();
     expect([await w1.ask(), errors]).toEqual([
@@ -206,7 +189,7 @@ describe('serve', () => {
   it('names the mistake in its arguments', async () => {
     const {
       w1: { worker, server },
-    } = await pair('serve', () => {});
+    } = await pair(() => {});
     const options = { resource: 'one', key: () => null } as const;
     expect(() => worker.serve(createHttp2Server(), options)).toThrow('For HTTP/2');
     expect(() => worker.serve(server, options)).toThrow('served already');

@@ -8,9 +8,10 @@ import {
 } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { onTestFinished } from 'vitest';
+import { onTestFinished, vi } from 'vitest';
 import { WebSocketServer } from 'ws';
-import type { HandleOptions, ServedShard, WorkerOptions } from '../../../src/client/index.ts';
+import { Gateway } from '../../../src/client/http/gateway.ts';
+import type { RequestRoute, ServedShard, WorkerOptions } from '../../../src/client/index.ts';
 import { startTestCluster } from '../../../src/testing/index.ts';
 
 export interface Visit {
@@ -20,6 +21,14 @@ export interface Visit {
   readonly shard: ServedShard;
 }
 
+/** Returns a function that counts the requests which any worker has begun to route since this call, and is not done with. */
+export function watchOpenRequests(): () => number {
+  const spy = vi.spyOn(Gateway.prototype, 'handleRequest');
+  onTestFinished(() => spy.mockRestore());
+  return () =>
+    spy.mock.calls.length - spy.mock.settledResults.filter(({ type }) => type !== 'incomplete').length;
+}
+
 /** Workers w1, w2 and w3 with real servers in this process. w1 owns the only shard. A WebSocket gets its messages back. */
 export async function startHttpService(more: Partial<WorkerOptions<'one'>> = {}) {
   const cluster = await startTestCluster({ leaseMs: 60_000, timeoutMs: 60_000 });
@@ -27,15 +36,13 @@ export async function startHttpService(more: Partial<WorkerOptions<'one'>> = {})
   const service = {
     /** The ids of the workers on which work has begun. */
     runs: [] as string[],
-    /** The calls of `handle` that have not returned. */
-    open: 0,
     /** Runs in the work of an upgrade, before it accepts the socket. */
     beforeAccepting: null as ((shard: ServedShard) => Promise<unknown>) | null,
-    options: {} as HandleOptions,
+    options: {} as Omit<RequestRoute<'one'>, 'key'>,
     work: async ({ id, request, response }: Visit): Promise<unknown> =>
       response.end(`${id}:${await text(request)}`),
-    /** Runs before `handle`, as a framework's middleware would. */
-    before: async (_visit: Omit<Visit, 'shard'>): Promise<unknown> => null,
+    /** Runs in the function `key`, on each worker that a request reaches. */
+    before: async (_visit: Pick<Visit, 'id' | 'request'>): Promise<unknown> => null,
   };
   async function start(id: string) {
     const server = createServer().listen(0, '127.0.0.1');
@@ -50,19 +57,20 @@ export async function startHttpService(more: Partial<WorkerOptions<'one'>> = {})
       onError() {},
       ...more,
     });
-    const take = async (request: IncomingMessage, response: ServerResponse) => {
-      await service.before({ id, request, response });
-      const work = (shard: ServedShard) => (
-        service.runs.push(id),
-        service.work({ id, request, response, shard })
-      );
-      service.open++;
-      await worker.handle('one', 'a', request, response, work, service.options).finally(() => service.open--);
-    };
+    worker.serve(server, {
+      resource: 'one',
+      async key(request) {
+        // Upgrades are left to `handleUpgrade`.
+        if (request.headers.upgrade !== undefined) return null;
+        await service.before({ id, request });
+        return { ...service.options, key: 'a' };
+      },
+    });
     server.on('request', (request, response) => {
-      take(request, response).catch(
-        (error) => response.headersSent || response.writeHead(500).end(error.code),
-      );
+      service.runs.push(id);
+      service
+        .work({ id, request, response, shard: worker.shardFor(request) })
+        .catch((error) => response.headersSent || response.writeHead(500).end(error.code));
     });
     server.on('upgrade', (request, socket, head) => {
       const accept = async (shard: ServedShard) => {

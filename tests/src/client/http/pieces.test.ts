@@ -1,7 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { parseOrigin } from '../../../../src/client/http/worker-address.ts';
-import { encodeBody } from '../../../../src/client/http/parsed-body.ts';
 import { FrameEnds } from '../../../../src/client/http/web-socket.ts';
 
 function frameOf(length: number): Buffer {
@@ -37,33 +36,4 @@ it.each([
   ['', ''],
 ])('the address %j is the origin %j', (address, origin) => {
   expect(Object.values(parseOrigin(address) ?? {}).join(' ')).toBe(origin);
-});
-
-const FORM = 'application/x-www-form-urlencoded';
-
-it.each([
-  ['application/json', '{"a":[1]}', { a: [1] }],
-  ['application/merge-patch+json; charset=utf-8', 'null', null],
-  ['application/json', '"{}"', '{}'],
-  ['application/json', '{"a":"é"}', '{"a":"é"}'],
-  ['text/plain', 'é', 'é'],
-  ['image/png', 'png', Buffer.from('png')],
-  [FORM, 'a=1&b=x%20y&b=z', { a: '1', b: ['x y', 'z'] }],
-  [FORM, 'a%5B%5D=1', { a: ['1'] }],
-])('a parsed body of %s becomes %s again', (type, sent, parsed) => {
-  const bytes = encodeBody(parsed, {
-    'content-type': type,
-    'content-length': String(Buffer.byteLength(sent)),
-  });
-  expect(Buffer.from(bytes).toString()).toBe(sent);
-});
-
-it.each([
-  ['application/json', undefined],
-  ['application/json', '123'],
-  ['multipart/form-data; boundary=x', { a: '1' }],
-  [FORM, { a: { b: '1' } }],
-  [FORM, { a: [] }],
-])('a body of %s that was read as %j is refused', (type, parsed) => {
-  expect(() => encodeBody(parsed, { 'content-type': type })).toThrow('call handle before the parser');
 });

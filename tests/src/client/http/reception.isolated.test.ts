@@ -11,7 +11,7 @@ import { wrapBody, type Body } from '../../../../src/client/http/body.ts';
 import { CALLER_HEADER, HOP_HEADER } from '../../../../src/client/http/headers.ts';
 import { ownHopKey } from '../../../../src/client/http/hop-keys.ts';
 import { prove } from '../../../../src/client/http/hop-proof.ts';
-import { openReception } from '../../../../src/client/http/reception.ts';
+import { ServerFront } from '../../../../src/client/http/server-front.ts';
 import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 
 setFlagsFromString('--expose-gc');
@@ -31,8 +31,8 @@ async function usedBytes(): Promise<number> {
 }
 
 async function start() {
-  onTestFinished(openReception({ clock: new VirtualClock(), knows: () => false }));
   const server = createServer().listen(0, '127.0.0.1');
+  void new ServerFront('test', server, new VirtualClock());
   onTestFinished(() => server.close().closeAllConnections());
   await once(server, 'listening');
   function send(headers: string, body: string | Buffer = '') {
@@ -50,7 +50,7 @@ async function start() {
   return { server, send, receive };
 }
 
-const wrap = (request: IncomingMessage): Body => wrapBody(request, { given: undefined, maxKeptBytes: MIB });
+const wrap = (request: IncomingMessage): Body => wrapBody(request, MIB);
 const read = (request: IncomingMessage): Promise<unknown> => once(request.resume(), 'end');
 
 async function stream(request: IncomingMessage): Promise<Body> {
@@ -61,13 +61,14 @@ async function stream(request: IncomingMessage): Promise<Body> {
 }
 
 async function serveHere(request: IncomingMessage): Promise<Body> {
-  const body = await read(request).then(() => wrap(request));
+  const body = wrap(request);
   body.discard();
+  await read(request);
   return body;
 }
 
 it.each([
-  ['a parser reads', (request: IncomingMessage) => read(request).then(() => wrap(request))],
+  ['a parser reads', serveHere],
   ['is streamed to the owner', stream],
 ])('a body in chunks of one byte that %s takes little more memory than its bytes', async (_name, take) => {
   const chunks = Buffer.from(`${'1\r\nx\r\n'.repeat(100_000)}0\r\n\r\n`);
@@ -91,13 +92,14 @@ it.each<[string, string, (request: IncomingMessage, response: ServerResponse) =>
   expect([request.complete, taken]).toEqual([true, expect.anything()]);
 });
 
-it('a server keeps its own emit after unproven hops that Node answers itself', async () => {
+it('a server keeps its emit after unproven hops that Node answers itself', async () => {
   const { server, send } = await start();
+  const emit: unknown = Reflect.get(server, 'emit');
   // Node refuses an unknown expectation without an event, and keeps the connection.
   const headers = `Host: a\r\nExpect: x\r\nevenkeel-hop: mark\r\nevenkeel-caller: ${ownHopKey()}.a.b.c`;
   const pipelined = `POST / HTTP/1.1\r\n${headers}\r\n\r\n`.repeat(20);
   await once(send(headers, pipelined), 'data');
-  expect(Object.hasOwn(server, 'emit')).toBe(false);
+  expect(Reflect.get(server, 'emit')).toBe(emit);
 });
 
 it('a hop reaches its route with the headers of its caller, which are fewer than those that Node has counted', async () => {

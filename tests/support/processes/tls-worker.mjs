@@ -1,4 +1,4 @@
-// A worker that routes with `handle` over TLS, and answers with what it knew of the caller before that call.
+// A worker that serves over TLS, and answers with what it knows of the caller.
 import { createServer } from 'node:https';
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
@@ -9,14 +9,14 @@ const server = createServer({ ...keys, requestCert: true, rejectUnauthorized: fa
 await once(server.listen(0, '127.0.0.1'), 'listening');
 const address = `https://127.0.0.1:${server.address().port}`;
 const worker = await joinCluster({ id: 'owner', address, endpoints, resources: { one: { shards: 1 } } });
-server.on('request', (request, response) => {
+server.on('request', async (request, response) => {
   const { socket } = request;
   const seen = {
     ip: socket.remoteAddress,
     isAuthorized: socket.authorized,
     name: socket.getPeerCertificate?.().subject?.CN,
   };
-  const work = async () => response.end(JSON.stringify({ ...seen, bytes: (await text(request)).length }));
-  void worker.handle('one', 'a', request, response, work);
+  response.end(JSON.stringify({ ...seen, bytes: (await text(request)).length }));
 });
+worker.serve(server, { resource: 'one', key: () => 'a' });
 process.send(address);
