@@ -226,7 +226,7 @@ describe('work that has begun', () => {
     const { service, w2 } = await startHttpService();
     service.options = { idempotent: true };
     service.work = () => w2.worker.run('one', 'a', () => 1);
-    expect(await w2.ask()).toMatchObject({ status: 500, body: 'outcome_unknown' });
+    expect(await w2.ask()).toMatchObject({ status: 500, body: 'unavailable' });
     service.work = async ({ response }) => response.writeHead(421, { 'evenkeel-refused': '1' }).end();
     expect([(await w2.ask()).status, service.runs]).toEqual([421, ['w1', 'w1']]);
   });
