@@ -4,8 +4,8 @@
 // So a call that such work makes carries a ticket, and a leaving shard still takes the tickets that were drawn before it began to
 // leave. The work of a leaving shard draws no later ticket than that, and a handler none later than that of its own call.
 // A hand-over can therefore wait only for one that began earlier, and only a call with a key's turn can prolong it (`takes`).
-import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Clock } from '../../platform/clock.ts';
+import { present, withPresent } from './present.ts';
 import { isInTurn } from './turns.ts';
 
 /** A leaving shard whose own call has been open for this long may be waiting for a key's turn, ms. */
@@ -33,8 +33,6 @@ interface Work {
   isOver: boolean;
 }
 
-const present = new AsyncLocalStorage<Work | undefined>();
-
 /** A logical clock (Lamport 1978). Workers tell each other its value with every message, so no wall clock is involved. */
 let lastNumber = 0;
 
@@ -47,15 +45,15 @@ export function noteTicketNumber(number: number): void {
   lastNumber = Math.max(lastNumber, number);
 }
 
-/** Returns a function that runs as part of the present work, also if an event of a socket calls it. */
-export function inPresentWork<Args extends unknown[], T>(work: (...args: Args) => T): (...args: Args) => T {
-  const store = present.getStore();
-  return (...args) => present.run(store, work, ...args);
+/** Another copy of the library has its own logical clock, so its work does not count. */
+function presentWork(): Work | undefined {
+  const { work } = present();
+  return work?.shard instanceof ShardTickets ? (work as Work) : undefined;
 }
 
 /** Makes a call with the ticket of the present work, or with none outside the work of any shard. */
 export function withTicket<T>(call: (ticket: Ticket | undefined) => Promise<T>): Promise<T> {
-  let work = present.getStore();
+  let work = presentWork();
   if (work === undefined || work.isOver) return call(undefined);
   const ticket = { number: ++lastNumber, depth: 0, hasTurn: isInTurn() };
   const ends: (() => void)[] = [];
@@ -116,10 +114,10 @@ export class ShardTickets {
 
   /** Runs work of this shard. */
   async run<T>(ticket: Ticket | undefined, work: () => T | Promise<T>): Promise<T> {
-    const own: Work = { shard: this, ticket, outer: present.getStore(), isOver: false };
+    const own: Work = { shard: this, ticket, outer: presentWork(), isOver: false };
     this.#running++;
     try {
-      return await present.run(own, work);
+      return await withPresent('work', own, work);
     } finally {
       this.#running--;
       own.isOver = true;

@@ -1,10 +1,9 @@
 // A turn is the time in which one call has a key to itself. This file knows in whose turn the present code runs, so that a call
 // which would wait for its own caller fails instead of hanging.
-import { AsyncLocalStorage } from 'node:async_hooks';
 import { EvenkeelError } from '../../errors.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
-import { processWide } from '../process-wide.ts';
+import { present, withPresent, type Turn } from './present.ts';
 
 /**
  * How long a call waits for a turn whose own work has made the call, ms. Nothing shows whether that work awaits it. If
@@ -12,39 +11,20 @@ import { processWide } from '../process-wide.ts';
  */
 const OWN_TURN_MS = 1_000;
 
-interface Turn {
-  /** Identifies the queue in which the calls of one key wait. */
-  readonly queue: object;
-  /** The turns in whose work the call was made. */
-  outer: readonly Turn[];
-  isOver: boolean;
-  /** Called when the turn ends. */
-  readonly atEnd: (() => void)[];
-}
-
-/** The turn in whose work the present code runs. */
-const present = processWide('turns', new AsyncLocalStorage<Turn | undefined>());
-
-/** Returns a function that runs as part of the present turn, also if an event of a socket calls it. */
-export function inPresentTurn<Args extends unknown[], T>(work: (...args: Args) => T): (...args: Args) => T {
-  const turn = present.getStore();
-  return (...args) => present.run(turn, work, ...args);
-}
-
 export function isInTurn(): boolean {
   return openTurns().length > 0;
 }
 
 /** Calls `work` outside any turn, so that the calls which it makes do not count as made by the present turn. */
 export function outsideTurns<T>(work: () => T): T {
-  return present.getStore() === undefined ? work() : present.run(undefined, work);
+  return present().turn === undefined ? work() : withPresent('turn', undefined, work);
 }
 
 /** Runs `work` as a turn of the queue. */
 export async function asTurn<T>(queue: object, work: () => Promise<T>): Promise<T> {
   const turn: Turn = { queue, outer: openTurns(), isOver: false, atEnd: [] };
   try {
-    return await present.run(turn, work);
+    return await withPresent('turn', turn, work);
   } finally {
     turn.isOver = true;
     turn.outer = [];
@@ -62,7 +42,7 @@ export function guardOwnTurn(queue: object, clock: Clock, refuse: (error: Evenke
 }
 
 function openTurns(): Turn[] {
-  const turn = present.getStore();
+  const { turn } = present();
   return turn === undefined ? [] : [turn, ...turn.outer].filter(({ isOver }) => !isOver);
 }
 

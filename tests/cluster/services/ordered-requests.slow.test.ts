@@ -1,7 +1,8 @@
 import { AsyncResource } from 'node:async_hooks';
 import { once } from 'node:events';
-import { createServer, type RequestListener } from 'node:http';
+import { createServer, request as httpRequest, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
 import { startTestCluster } from '../../../src/testing/index.ts';
@@ -9,7 +10,7 @@ import { startTestCluster } from '../../../src/testing/index.ts';
 /** This is longer than a call waits for its own turn, and than the first look for a silent caller. */
 const LONG_MS = 1_500;
 
-async function start(route: RequestListener) {
+async function start(route: (...given: Parameters<RequestListener>) => unknown) {
   const cluster = await startTestCluster({ leaseMs: 60_000, timeoutMs: 100_000 });
   onTestFinished(() => cluster.close());
   const server = createServer().listen(0, '127.0.0.1');
@@ -20,7 +21,7 @@ async function start(route: RequestListener) {
   await cluster.settled();
   worker.serve(server.on('request', route), { resource: 'one', key: () => 'a', ordered: true });
   const ask = () => fetch(address, { method: 'POST', body: 'x' }).then(({ status }) => status);
-  return { server, ask };
+  return { worker, server, address, ask };
 }
 
 it('a request waits for its turn, also if it arrives in the async context of the present turn', async () => {
@@ -43,4 +44,20 @@ it('a request is served whose socket Node has taken, because the route has stopp
     response.end();
   });
   expect(await ask()).toBe(200);
+});
+
+it('a listener of the body is refused if it asks for the turn that its request holds', async () => {
+  const begun = Promise.withResolvers<void>();
+  const { worker, address } = await start((request, response) => {
+    request.on('data', () => {
+      worker.run('one', 'a', () => {}, { ordered: true }).catch(({ data }) => response.end(data.reason));
+    });
+    setImmediate(begun.resolve);
+  });
+  const call = httpRequest(address, { method: 'POST', agent: false });
+  call.flushHeaders();
+  // The body comes later, so that the socket causes the event, and not the route.
+  await begun.promise;
+  const [answer] = await once(call.end('x'), 'response');
+  expect(await text(answer)).toBe('own_turn');
 });

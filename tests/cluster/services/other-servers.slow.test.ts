@@ -86,5 +86,5 @@ it('a worker with onCall takes calls on a server that it has not been given', as
     });
   const [, w2] = [await join('w1'), await join('w2')];
   await cluster.move('one', 0, 'w1');
-  expect(await w2.call('one', 'a', {} as never)).toBe('w1');
+  expect(await w2.call('one', 'a', {})).toBe('w1');
 });

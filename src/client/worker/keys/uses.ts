@@ -1,6 +1,6 @@
-import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Clock } from '../../../platform/clock.ts';
 import { ResettableTimer } from '../../../platform/resettable-timer.ts';
+import { present, withPresent } from '../present.ts';
 
 /** A call that has run for this long holds its value, as a socket does, and no save waits for it, ms. */
 const HOLDS_MS = 3_000;
@@ -23,9 +23,6 @@ interface Search {
   /** The calls that wait, or `null` while new calls may begin. */
   waiting: (() => void)[] | null;
 }
-
-/** The call in whose work the present code runs. It is set only for calls that begin during a search. */
-const present = new AsyncLocalStorage<Use>();
 
 /**
  * The calls of `use` that work on one value. It finds a *gap* for a save: a moment in which no call is in the middle of a change.
@@ -76,7 +73,7 @@ export class Uses {
   /** Returns what a new call must wait for, or `null` if it may begin. */
   admit(): Promise<void> | null {
     const waiting = this.#search?.waiting;
-    if (!waiting || present.getStore()?.isYoung === true) return null;
+    if (!waiting || present().use?.isYoung === true) return null;
     return new Promise((resolve) => waiting.push(resolve));
   }
 
@@ -85,7 +82,7 @@ export class Uses {
     this.#young.add(use);
     this.#running++;
     try {
-      return await (this.#search === null ? work() : present.run(use, work));
+      return await (this.#search === null ? work() : withPresent('use', use, work));
     } finally {
       this.#running--;
       this.#age(use);
