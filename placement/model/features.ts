@@ -219,6 +219,11 @@ export const FEATURES = {
     changes:
       'a failed copy that may have lost its log leaves the in-sync set when its mark is cleared, if another copy is complete',
   },
+  waitingMoves: {
+    since: 11,
+    changes:
+      '`awaitsWork` of a move, and the step `wait`. A planned move waits for the running work of its worker',
+  },
 } as const satisfies Record<string, FeatureRow>;
 
 export type Feature = keyof typeof FEATURES;

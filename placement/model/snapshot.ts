@@ -113,6 +113,10 @@ export interface Reports {
   readonly neverReached?: ReadonlySet<string>;
   /** The halted releases that are to have one shard, to show whether they work. Default: none. */
   readonly retrials?: readonly Retrial[];
+  /** For each shard whose move waits for running work, what its owner has said of that. Default: nothing yet. */
+  readonly ownersWork?: ReadonlyMap<string, 'idle' | 'busy'>;
+  /** The shards for whose long work a move has waited lately. Default: none. */
+  readonly latelyBusy?: ReadonlySet<string>;
   /** The shards whose worker cannot save them yet, because it saves others first or its `check` fails. They stay for now. Default: none. */
   readonly savedLater?: ReadonlySet<string>;
   /**

@@ -11,6 +11,7 @@ import {
 import { canCutOver } from './fence.ts';
 import { whyCutOff } from './links.ts';
 import { byRule, type Pass } from './pass.ts';
+import { whyNotAwaited } from './running-work.ts';
 import { whyUnsaved } from './saves.ts';
 
 /** Why a move is abandoned. */
@@ -31,6 +32,7 @@ interface Grounds {
  * - brokers that the move needs cannot reach each other
  * - the copy has stalled, or does not gain on the leader
  * - the fenced leader did not drain, or has lost the destination
+ * - the shard is busy, and its destination should not wait for it
  * - the copy that a re-replication replaces is back
  */
 export function groundsToAbandon(pass: Pass, row: Assignment, move: Move): Grounds | null {
@@ -64,6 +66,8 @@ export function groundsToAbandon(pass: Pass, row: Assignment, move: Move): Groun
   const bar = move.role === 'leader' ? whyLeadsNothing(pass.cluster.brokers.get(to)) : null;
   if (bar !== null)
     return { rule: 'destination_gone', detail: `destination ${to} may not lead (${bar})`, failedAt: null };
+  const busy = whyNotAwaited(pass, row, move);
+  if (busy !== null) return { rule: 'running_work', detail: busy, failedAt: null };
   const cut = whyCutOff(pass, row, move);
   if (cut !== null) return { rule: 'unreachable', detail: cut, failedAt: null };
   const isBack = drops !== null && pass.mayHold(row, drops) && soundCopies(row).includes(drops);

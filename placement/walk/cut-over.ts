@@ -4,7 +4,7 @@ import { advanceMove } from './moves.ts';
 import { Pass } from './pass.ts';
 
 /**
- * Returns the cut-overs that a pass would decide for these shards, without the other steps of that pass.
+ * Returns the fences and cut-overs that a pass would decide for these shards, without the other steps of that pass.
  *
  * @param snapshot Only the shards in question, with their resources and brokers. Each shard must have its
  * leader and the destination as its only copies, because a choice among more copies would need all rows.
@@ -12,5 +12,5 @@ import { Pass } from './pass.ts';
 export function cutOvers(snapshot: PlacementSnapshot, reports: Reports): Step[] {
   const pass = new Pass(new Cluster(snapshot), snapshot.nowMs, reports);
   for (const row of pass.cluster.moving) advanceMove(pass, row);
-  return pass.steps.filter(({ step }) => step === 'cutOver');
+  return pass.steps.filter(({ step }) => step === 'fence' || step === 'cutOver');
 }

@@ -38,12 +38,13 @@ export class EphemeralSlots {
   }
 
   /** Counts a move that has started (`by` is 1) or has ended (`by` is -1). */
-  count(shard: string, { from, to }: SlotUse, by: 1 | -1): void {
+  count(shard: string, { from, to }: SlotUse, by: 1 | -1, takesSlot = true): void {
+    this.#inFlight += by;
+    if (!takesSlot) return;
     const { resource } = splitShard(shard);
     const inUse = this.#inUse.get(resource) ?? new Map<string, number>();
     this.#inUse.set(resource, inUse);
     for (const id of from === null ? [to] : [from, to]) inUse.set(id, (inUse.get(id) ?? 0) + by);
-    this.#inFlight += by;
   }
 
   /** Whether another move of the resource may start. A stopping broker has little time, so its limit is high. */

@@ -9,6 +9,8 @@
  * 2. `fence`: b2 is nearly in sync. The shard gets a new epoch, in which b1 accepts no writes.
  * 3. `cutOver`: b1 has reported that it has drained, and b2 has every record. b2 leads at a new epoch.
  *
+ * Between `stage` and `fence`, the shard of a worker waits for its running work (`running-work.ts`).
+ *
  * The move of a follower has two steps: `join`, and `seat` once the new copy is in sync. A move that cannot
  * finish is abandoned (`abandon.ts`). `queue.ts` orders the moves, and `start.ts` starts as many as the slots
  * allow. `docs/images/move.svg` draws the steps.
@@ -28,6 +30,7 @@ import { awaitsCheck, inSyncAfterCutOver } from './links.ts';
 import { byRule, type Pass } from './pass.ts';
 import { isPreparing, prepareMs } from './preparation.ts';
 import { dropAtCutOver } from './replica-to-remove.ts';
+import { waitsForWork, workWaitMs } from './running-work.ts';
 import { waitsForSaves } from './saves.ts';
 
 /** A move before it starts. */
@@ -43,12 +46,18 @@ export function startMove(pass: Pass, row: Assignment, start: NewMove, why: Why)
   const fences = role === 'leader' && !needsStaging(pass, row, start);
   const times = { startedAtMs: pass.nowMs, progressAtMs: pass.nowMs };
   const move: Move = { role, from, to, step: fences ? 'fenced' : first, reason, copied, drops, ...times };
+  const awaitsWork = role === 'leader' && workWaitMs(pass, row, start) > 0 && prepareMs(pass, row, to) === 0;
   const replicas = including(row.replicas, to);
   const inSync = pass.cluster.resourceOf(row.shard).durable ? row.inSync : including(row.inSync, to);
   const facts = { step, copies: copied, opensEpoch: fences, requires: [pass.needs(to)], why };
   if (pass.cluster.hasOwnPace(row.shard)) pass.ephemeralSlots.noteStart();
   const state = fences ? 'draining' : row.state;
-  return pass.write(row, { ...move, drops: null }, { replicas, inSync, state, move }, facts);
+  return pass.write(
+    row,
+    { ...move, drops: null },
+    { replicas, inSync, state, move: awaitsWork ? { ...move, awaitsWork } : move },
+    facts,
+  );
 }
 
 /**
@@ -76,15 +85,14 @@ export function handOver(
 }
 
 /**
- * Whether a hand-over is staged first, which gives the destination time to prepare. Otherwise the write that
+ * Whether a hand-over is staged first, which gives the destination time to prepare, and the old owner time to end its work. Otherwise the write that
  * starts the move also fences the leader. An operator's move is always staged, because the answer to the
  * operator says so.
  */
-function needsStaging(pass: Pass, row: Assignment, { reason, to }: NewMove): boolean {
+function needsStaging(pass: Pass, row: Assignment, move: NewMove): boolean {
   const mayFence = pass.cluster.leaderServes(row) && row.state === 'active';
-  return (
-    !mayFence || reason === 'operator' || !pass.cluster.hasOwnPace(row.shard) || prepareMs(pass, row, to) > 0
-  );
+  if (!mayFence || move.reason === 'operator' || !pass.cluster.hasOwnPace(row.shard)) return true;
+  return prepareMs(pass, row, move.to) > 0 || workWaitMs(pass, row, move) > 0;
 }
 
 export function including(ids: readonly string[], id: string): readonly string[] {
@@ -109,11 +117,18 @@ function seatIfJoined(pass: Pass, row: Assignment, move: Move): void {
   pass.write(row, move, finished(pass, row, move), { step: 'seat', why });
 }
 
-function fenceIfReady(pass: Pass, row: Assignment, staged: Move): void {
+function fenceIfReady(pass: Pass, row: Assignment, { awaitsWork, ...staged }: Move): void {
   const { to } = staged;
-  if (!pass.cluster.leaderServes(row) || row.state !== 'active' || isPreparing(pass, row, staged)) return;
-  if (waitsForSaves(pass, row) || awaitsCheck(pass, row, staged)) return;
+  if (!pass.cluster.leaderServes(row) || row.state !== 'active') return;
   if (hasFailed(row, to) || hasFailed(row, row.leader)) return;
+  // An idle owner admits no work until the fence, so nothing may delay that any more.
+  const isIdle = awaitsWork === true && pass.reports.ownersWork?.get(row.shard) === 'idle';
+  if (!isIdle) {
+    if (awaitsWork !== true && isPreparing(pass, row, staged)) return;
+    if (waitsForSaves(pass, row) || awaitsCheck(pass, row, staged)) return;
+    if (awaitsWork === true && waitsForWork(pass, row, row.move!)) return;
+    if (awaitsWork !== true && workWaitMs(pass, row, staged) > 0) return beginWait(pass, row, staged);
+  }
   const report = pass.report(row);
   const synced = row.inSync.includes(to);
   if (!synced && (report === null || !isNearEnough(report, pass.policy))) return;
@@ -128,6 +143,13 @@ function fenceIfReady(pass: Pass, row: Assignment, staged: Move): void {
   const lag = synced ? 'in sync' : `${report?.lagRecords} records behind and receives ${rate} a second`;
   const facts = { opensEpoch: true, requires: [pass.needs(to)], why: byRule('caught_up', `${to} is ${lag}`) };
   pass.write(row, { ...move, drops: null }, { state: 'draining', move }, { step: 'fence', ...facts });
+}
+
+/** Tells the owner that nothing but its running work delays the fence now. */
+function beginWait(pass: Pass, row: Assignment, staged: Move): void {
+  const move = { ...staged, awaitsWork: true, progressAtMs: pass.nowMs };
+  const why = byRule('running_work', `${staged.to} is ready, and ${row.leader} may end its work`);
+  pass.write(row, { ...move, drops: null }, { move }, { step: 'wait', why });
 }
 
 function cutOver(pass: Pass, row: Assignment, move: Move): void {

@@ -21,6 +21,7 @@ import {
 } from '../model/index.ts';
 import { comingLeader, type Cluster } from './cluster.ts';
 import { EphemeralSlots } from './ephemeral-slots.ts';
+import { isBusy } from './busy.ts';
 import { Service } from '../service/index.ts';
 import { Stopped } from './stopped.ts';
 
@@ -262,7 +263,8 @@ export class Pass {
 
   #countMove(shard: string, move: Move | null, by: 1 | -1): void {
     if (move === null) return;
-    if (this.cluster.hasOwnPace(shard)) this.ephemeralSlots.count(shard, move, by);
+    if (this.cluster.hasOwnPace(shard))
+      this.ephemeralSlots.count(shard, move, by, !isBusy(this, shard, move));
     else if (by === 1) this.slots.add(move);
     else this.slots.remove(move);
   }

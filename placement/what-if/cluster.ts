@@ -249,7 +249,7 @@ export class WhatIfCluster extends Cluster {
 
   /**
    * Returns the reports that the leaders would send. A fenced leader has drained as soon as the destination
-   * is in sync.
+   * is in sync, and no shard has running work.
    */
   reports(): Reports {
     const shards = new Map<string, ShardReport>();
@@ -262,7 +262,8 @@ export class WhatIfCluster extends Cluster {
       const { generation } = row;
       shards.set(row.shard, { generation, lagRecords, copiedPerSecond: null, drained, progressAtMs });
     }
-    return { shards, leasedUntilMs: new Map(), unheard: new Set(), unconfirmed: new Map() };
+    const ownersWork = new Map(shards.keys().map((shard) => [shard, 'idle' as const]));
+    return { shards, ownersWork, leasedUntilMs: new Map(), unheard: new Set(), unconfirmed: new Map() };
   }
 
   /**

@@ -26,7 +26,7 @@ import { resourceOf } from './resource.ts';
 import { keepsDrained, notingLapses, servedBefore } from './row.ts';
 
 /** The steps that continue a move. They keep the decision that started the move. */
-const LATER_STEPS: readonly PlacementRow['step'][] = ['fence', 'cutOver', 'seat', 'drop', 'abandon'];
+const LATER_STEPS: readonly PlacementRow['step'][] = ['wait', 'fence', 'cutOver', 'seat', 'drop', 'abandon'];
 
 /** Writes the planned rows in order. Each is written unchanged or refused, and has its own result. */
 export function* placement(state: ClusterState, command: CommandOf<'placement'>): Sliced<Outcome> {

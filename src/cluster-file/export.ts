@@ -57,7 +57,7 @@ export function* exportCluster(state: StateView, nowMs: number): Generator<void,
   const assignments: Assignment[] = [];
   // Brokers report addresses and failures again, and only a running cluster can tell which copies have kept their logs.
   for (const { copyAddresses: _own, failedCopies: _failed, ...row } of yield* inShardOrder(taken)) {
-    assignments.push(assignmentRow(withoutLapses(withAim(row, layout && row.aim))));
+    assignments.push(assignmentRow(withoutLapses(withAim(withoutWait(row), layout && row.aim))));
     if (assignments.length % ROWS_PER_STEP === 0) yield;
   }
   return { ...file, assignments };
@@ -87,4 +87,10 @@ function* some(
     if (i % ROWS_PER_STEP === ROWS_PER_STEP - 1) yield;
   }
   return false;
+}
+
+function withoutWait(row: Assignment): Assignment {
+  if (row.move?.awaitsWork === undefined) return row;
+  const { awaitsWork: _awaitsWork, ...move } = row.move;
+  return { ...row, move };
 }

@@ -67,7 +67,9 @@ export const resourceSchema: z.ZodType<Resource> = z.strictObject(fileFields(res
 export const IGNORED_KEYS: readonly string[] = ['moved', 'phase', 'phaseOf'];
 const ignored = z.unknown().optional();
 
-const moveSchema = z.strictObject(fileFields(moveFields)).nullable().default(null);
+// A wait for running work is no part of the format, since only a running worker has any.
+const { awaitsWork: _awaitsWork, ...movesInFiles } = moveFields;
+const moveSchema = z.strictObject(fileFields(movesInFiles)).nullable().default(null);
 
 export const assignmentSchema = z
   .strictObject({ ...fileFields(assignmentFields), move: moveSchema, moved: ignored })

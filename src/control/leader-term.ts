@@ -311,6 +311,7 @@ export class LeaderTerm {
       ...this.outages.forPlanner(nowMs),
       ...this.workers.forPlanner(),
       ...this.reports.unsaved.forPlanner(),
+      ...this.reports.work.forPlanner(moving, nowMs),
       ...this.reports.vitals.forPlanner(brokers),
       ...this.reports.links.forPlanner(),
       freeBytes: this.reports.freeSpace.view(brokers.values()),

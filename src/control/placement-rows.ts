@@ -45,7 +45,7 @@ export function writtenAt(entry: PlacementCommand, nowMs: number): PlacementComm
   const rows = entry.rows.map((row) => {
     const { step, next } = row;
     const starts = step === 'stage' || step === 'join';
-    if (next.move === null || !(starts || step === 'fence')) return row;
+    if (next.move === null || !(starts || step === 'wait' || step === 'fence')) return row;
     const move = { ...next.move, progressAtMs: nowMs, ...(starts && { startedAtMs: nowMs }) };
     return { ...row, next: { ...next, move } };
   });

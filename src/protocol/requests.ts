@@ -255,6 +255,7 @@ export const REQUESTS = {
     kept: optional<KeptMessage>(kept),
     addresses: optional(list<CopyAddressMessage>(copyAddress)),
     prepared: optional(list(message(shardGeneration))),
+    work: optional(list(message({ ...shardGeneration, isIdle: boolean }))),
   }),
   confirm: message({ incarnation: integer, shards: list(message(shardGeneration)) }),
   resolve: message({

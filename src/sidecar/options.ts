@@ -21,6 +21,8 @@ export interface SidecarOptions {
     | 'weight'
     | 'labels'
     | 'handOverMs'
+    | 'moveWaitMs'
+    | 'stopWaitMs'
     | 'endpoints'
     | 'token'
     | 'net'

@@ -5,7 +5,7 @@ import {
   REASONS,
   registrationFields,
   resourceFields,
-  STEPS,
+  stepShape,
   versionOf,
   type FieldTable,
   type Cause,
@@ -201,7 +201,7 @@ export type Served = (typeof SERVED)[number];
 
 /** The decision that last placed, promoted or moved a shard. */
 const decisionFields = {
-  step: { type: 'oneOf', of: STEPS, meaning: 'what was written' },
+  step: { ...stepShape, meaning: 'what was written' },
   reason: { type: 'oneOf', of: REASONS, meaning: 'why it was written' },
   rule: { type: 'text', meaning: 'a stable code of the rule that decided' },
   detail: { type: 'text', meaning: 'for people' },

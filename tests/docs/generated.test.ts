@@ -24,11 +24,12 @@ import { workerTimes } from '../../scripts/reference/times-reference.ts';
 type Section = readonly [page: string, name: string, generate: () => string | Promise<string>];
 
 const { unreachable: _notInFiles, ...brokersInFiles } = model.brokerFields;
+const { awaitsWork: _neverInFiles, ...movesInFiles } = model.moveFields;
 const ROWS = {
   brokers: brokersInFiles,
   resources: model.resourceFields,
   assignments: model.assignmentFields,
-  moves: model.moveFields,
+  moves: movesInFiles,
   failures: model.failureFields,
   aims: model.aimFields,
   layout: model.layoutFields,

@@ -2,6 +2,7 @@ import type { JSX } from 'preact';
 import type { Assignment } from '../../../placement/model/index.ts';
 import type { AdminParams, AdminResult } from '../../../src/client/index.ts';
 import { bytesText } from '../../../src/platform/text/byte-sizes.ts';
+import { moveStepText } from '../../../src/views/move-text.ts';
 import { BROKERS } from '../brokers/reads.ts';
 import { isWorker } from '../brokers/state.ts';
 import { lastAnswer } from '../data/last-answers.ts';
@@ -168,7 +169,7 @@ function Followers({
 }
 
 function moveText({ move, aim, leader }: Assignment, role: string): string | null {
-  if (move !== null) return `${move.role === 'leader' ? role : 'copy'} to ${move.to}, ${move.step}`;
+  if (move !== null) return `${move.role === 'leader' ? role : 'copy'} to ${move.to}, ${moveStepText(move)}`;
   if (aim === undefined) return null;
   return `planned: ${aim.leader === leader ? `copies on ${aim.replicas.join(', ')}` : `${role} to ${aim.leader}`}`;
 }

@@ -6,6 +6,8 @@ const LABELS = {
   release: 'evenkeel/release',
   handOverMs: 'evenkeel/hand-over-ms',
   prepareMs: 'evenkeel/prepare-ms',
+  moveWaitMs: 'evenkeel/move-wait-ms',
+  stopWaitMs: 'evenkeel/stop-wait-ms',
   hopKey: 'evenkeel/hop-key',
   takesCalls: 'evenkeel/takes-calls',
   fixedShards: 'evenkeel/fixed-shards',
@@ -13,6 +15,8 @@ const LABELS = {
 
 /** The longest time that a worker may take to prepare, to finish its requests, or to save, ms. */
 export const MAX_TRAIT_MS = 60_000;
+/** The longest time that a move or a stop may wait for running work, ms. */
+export const MAX_WORK_WAIT_MS = 3_600_000;
 /** A fence waits for a worker's `handOverMs` plus this time, so that the worker's report can arrive, ms. */
 const REPORT_MS = 2_000;
 
@@ -24,6 +28,10 @@ export interface Traits {
   readonly handOverMs?: number | undefined;
   /** How long the worker may take to prepare for a shard while the old owner still serves, ms. */
   readonly prepareMs?: number | undefined;
+  /** How long a planned move waits for the running work of one of the worker's shards, ms. */
+  readonly moveWaitMs?: number | undefined;
+  /** The same for the worker's stop, ms. */
+  readonly stopWaitMs?: number | undefined;
   /** The public key with which other workers check the requests that this one passes on. */
   readonly hopKey?: string | undefined;
   /** Set if the worker accepts the connections over which other workers call its keys. */
@@ -63,6 +71,16 @@ export function hasFixedShards({ labels, registered }: Pick<Broker, 'labels' | '
 /** How long a hand-over to this broker waits for it to prepare, ms; 0 if it does not prepare. */
 export function prepareMsOf(broker: Labelled): number {
   return readTimeLabel(broker, LABELS.prepareMs, MAX_TRAIT_MS);
+}
+
+/** How long a planned move waits for the running work of this worker, ms; 0 if it reports none. */
+export function moveWaitMsOf(worker: Labelled): number {
+  return readTimeLabel(worker, LABELS.moveWaitMs, MAX_WORK_WAIT_MS);
+}
+
+/** How long a stop of this worker waits for its running work, ms. */
+export function stopWaitMsOf(worker: Labelled): number {
+  return readTimeLabel(worker, LABELS.stopWaitMs, MAX_WORK_WAIT_MS);
 }
 
 /** How long this broker may take to drain a fenced shard, ms. */

@@ -72,6 +72,13 @@ export const moveFields = {
   },
   startedAtMs: { type: 'counter', default: 0, meaning: 'when the move started' },
   progressAtMs: { type: 'counter', default: 0, meaning: 'when the move last made progress' },
+  awaitsWork: {
+    type: 'boolean',
+    optional: true,
+    since: versionOf('waitingMoves'),
+    meaning:
+      'set while nothing delays the fence but the requests and calls that run on the worker; it has waited for them since `progressAtMs`',
+  },
 } as const satisfies FieldTable;
 
 /** A move in flight. */

@@ -1,4 +1,5 @@
 import { assignmentFields, MOVE_ROLES, reasonShape } from './assignment.ts';
+import { versionOf } from '../features.ts';
 import type { FieldTable, RowOf } from '../fields/field.ts';
 
 /** Every kind of write that a pass may decide. */
@@ -12,9 +13,13 @@ export const STEPS = [
   'seat',
   'drop',
   'abandon',
+  'wait',
 ] as const;
 /** The kind of one write. */
 export type StepName = (typeof STEPS)[number];
+
+/** The shape of a field whose value is a `StepName`. */
+export const stepShape = { type: 'oneOf', of: STEPS, added: { wait: versionOf('waitingMoves') } } as const;
 
 /** The value of `Why.rule` for steps that an operator requests. */
 export const BY_HAND = 'operator';
@@ -42,7 +47,7 @@ export interface DecidedAssignment extends RowOf<typeof decidedFields> {}
 
 /** A planned write as the log carries it. */
 export const stepFields = {
-  step: { type: 'oneOf', of: STEPS, meaning: 'the kind of write' },
+  step: { ...stepShape, meaning: 'the kind of write' },
   shard: { type: 'shard', meaning: '`stream:orders/3`' },
   role: { type: 'oneOf', of: MOVE_ROLES, meaning: 'what moves: the leadership or a copy' },
   from: { ...broker, nullable: true, meaning: 'the broker that gives it up, if any' },

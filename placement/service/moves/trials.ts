@@ -89,7 +89,7 @@ function* returnSurplus(
 }
 
 /**
- * Chooses the shard for a trial. It prefers a shard that would move soon anyway, and a rollout tends to stop
+ * Chooses the shard for a trial. It prefers a shard without long work, and then one that would move soon anyway, and a rollout tends to stop
  * the oldest worker first. A shard that fails in the old release is chosen only if the whole service fails,
  * and only once, so that a hotfix can prove itself without waiting.
  */
@@ -104,6 +104,11 @@ function chooseTrialShard(pass: ServicePass, service: Service, worker: Broker): 
   );
   return pickBest(
     [...service.movable()].filter((row) => ownerOf(row).untried !== true && (isDown || suits(row))),
-    (row) => [Number(row.failed !== undefined), Number(!ownerOf(row).shutdown), ownerOf(row).registeredAtMs],
+    (row) => [
+      Number(pass.reports.latelyBusy?.has(row.shard) === true),
+      Number(row.failed !== undefined),
+      Number(!ownerOf(row).shutdown),
+      ownerOf(row).registeredAtMs,
+    ],
   );
 }

@@ -24,7 +24,7 @@ export function* stepsTaken({ command, value, changes, state }: AppliedCommand<'
  */
 export function* stepFacts(row: Taken, boundFor: string | undefined, layout = 0): Iterable<Fact> {
   const { shard, step, from, to, drops } = row;
-  if (step === 'fence') return;
+  if (step === 'wait' || step === 'fence') return;
   if (row.rule === BY_HAND && step !== 'abandon' && boundFor !== undefined)
     yield { event: 'move_cancelled', shard, brokers: [boundFor], detail: ['replaced', boundFor] };
   // Placing a new shard is recorded without brokers, so that an entry's new shards merge into one event for

@@ -38,17 +38,26 @@ interface Flags {
   readonly hangTimeout?: number;
   readonly handOverTimeout?: number;
   readonly waitTimeout?: number;
+  readonly moveWait?: number;
+  readonly stopWait?: number;
 }
 
 /** The flag, the description and the bounds in seconds of each time limit. */
 const LIMITS = [
-  ['start', 'how long the program may take to answer its first health check (60s)', 0, 3_600],
-  ['open', 'how long the hook open may take (60s)', 0, 3_600],
-  ['close', 'how long the hook close may take (5s)', 0, 60],
-  ['request', 'how long a request may keep the program from answering any other (30s)', 0, 3_600],
-  ['hang', 'how long the program may answer nothing beyond those limits (5s)', 3, 3_600],
-  ['hand-over', 'how long a hand-over waits for the requests of a shard (5s)', 0, 60],
-  ['wait', 'how long a request waits for the owner of its key (18s)', 0, 3_600],
+  ['start-timeout', 'how long the program may take to answer its first health check (60s)', 0, 3_600],
+  ['open-timeout', 'how long the hook open may take (60s)', 0, 3_600],
+  ['close-timeout', 'how long the hook close may take (5s)', 0, 60],
+  ['request-timeout', 'how long a request may keep the program from answering any other (30s)', 0, 3_600],
+  ['hang-timeout', 'how long the program may answer nothing beyond those limits (5s)', 3, 3_600],
+  ['hand-over-timeout', 'how long a hand-over waits for the requests of a shard (5s)', 0, 60],
+  ['wait-timeout', 'how long a request waits for the owner of its key (18s)', 0, 3_600],
+  [
+    'move-wait',
+    'how long a planned move waits for running requests, while the shard is served (5m)',
+    0,
+    3_600,
+  ],
+  ['stop-wait', 'how long a stop waits for running requests, while the shards are served (0s)', 0, 3_600],
 ] as const;
 
 export function defineSidecar(command: CliCommand, environment: CliEnvironment): void {
@@ -93,7 +102,7 @@ export function defineSidecar(command: CliCommand, environment: CliEnvironment):
     .option('--weight <n>', 'its share of the shards, relative to other workers (1)', parsePositive)
     .option('--label <key=value>', 'label of the worker; repeatable', collectLabels(false));
   for (const [name, description, least, most] of LIMITS) {
-    const option = new Option(`--${name}-timeout <duration>`, description).helpGroup(LIMITS_GROUP);
+    const option = new Option(`--${name} <duration>`, description).helpGroup(LIMITS_GROUP);
     command.addOption(option.argParser((text) => parseLimit(text, least, most)));
   }
   addConnectionOptions(command).action(async (words: string[]) => {
@@ -125,8 +134,9 @@ async function optionsOf(
   const { net, endpoints, token, clock } = await resolveConnection(command, environment);
   // An empty zone counts as none, since a template leaves it empty for a machine without one.
   const traits = { release, weight, zone: flags.zone || undefined, labels: flags.label };
+  const times = { handOverMs: flags.handOverTimeout, moveWaitMs: flags.moveWait, stopWaitMs: flags.stopWait };
   return {
-    worker: { id, clusterId, ...traits, handOverMs: flags.handOverTimeout, net, endpoints, token },
+    worker: { id, clusterId, ...traits, ...times, net, endpoints, token },
     clock,
     resource: resourceKey(resourceArgument(flags.resource, undefined)),
     shards: flags.shards,

@@ -1,3 +1,4 @@
+import { stopWaitMsOf } from '../../../placement/model/broker/traits.ts';
 import type { DiskHealth, Lifecycle } from '../../../placement/model/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { Clock } from '../../platform/clock.ts';
@@ -43,6 +44,7 @@ export class BrokerClient {
   readonly view: BrokerView;
   readonly #id: string;
   readonly #seesOtherBrokers: boolean;
+  readonly #stopWaitMs: number;
   readonly #isRevivable: boolean;
   readonly #clock: Clock;
   readonly #handlers: BrokerClientHandlers;
@@ -70,6 +72,7 @@ export class BrokerClient {
     const { registration, handlers, random = createSystemRandom() } = given;
     const subprotocol = given.encoding === 'json' ? JSON_SUBPROTOCOL : MSGPACK_SUBPROTOCOL;
     this.#id = registration.id;
+    this.#stopWaitMs = stopWaitMsOf(registration);
     this.#seesOtherBrokers = given.otherBrokers ?? true;
     this.#isRevivable = given.revivable === true;
     this.#clock = connecting.clock;
@@ -341,8 +344,18 @@ export class BrokerClient {
     this.#heartbeats?.beatSoon(onAnswer);
   }
 
+  /** Tells the cluster whether the shards whose moves wait for running work are idle. */
+  async reportWork(
+    work: readonly { readonly shard: string; readonly generation: number; readonly isIdle: boolean }[],
+  ): Promise<void> {
+    await this.#reportList('work', work);
+  }
+
   async #depart(type: 'shutdown' | 'leave', last: object, options: CloseOptions): Promise<Closed> {
-    const shutdown = new Shutdown(this.#id, this, this.#clock, { seesOtherBrokers: this.#seesOtherBrokers });
+    const shutdown = new Shutdown(this.#id, this, this.#clock, {
+      seesOtherBrokers: this.#seesOtherBrokers,
+      stopWaitMs: this.#stopWaitMs,
+    });
     const send =
       <Name extends typeof type>(name: Name, fields: object) =>
       () =>
@@ -356,7 +369,10 @@ export class BrokerClient {
     return { stillLed, leaseEnded, ...(gaveUp.length > 0 && { gaveUp }) };
   }
 
-  async #reportList(field: 'addresses' | 'copies' | 'loads', items: readonly object[]): Promise<void> {
+  async #reportList(
+    field: 'addresses' | 'copies' | 'loads' | 'work',
+    items: readonly object[],
+  ): Promise<void> {
     const incarnation = this.incarnation;
     for (let at = 0; at < items.length; at += SHARDS_PER_REQUEST) {
       const part = items.slice(at, at + SHARDS_PER_REQUEST);

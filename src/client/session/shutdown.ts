@@ -72,6 +72,8 @@ export class Shutdown {
   readonly #id: string;
   readonly #session: Session;
   readonly #clock: Clock;
+  /** How much longer than usual the nodes let this worker stop, ms. */
+  readonly #stopWaitMs: number;
 
   /**
    * Whether the node last said that this worker is still needed. A worker that does not watch the others
@@ -81,7 +83,8 @@ export class Shutdown {
   readonly #pauses = new Backoff({ firstMs: RETRY_MS, maxMs: ASK_AGAIN_MS });
   #askAtMs = -Infinity;
 
-  constructor(id: string, session: Session, clock: Clock, { seesOtherBrokers = true } = {}) {
+  constructor(id: string, session: Session, clock: Clock, { seesOtherBrokers = true, stopWaitMs = 0 } = {}) {
+    this.#stopWaitMs = stopWaitMs;
     this.#isSaidToBeNeeded = !seesOtherBrokers;
     this.#id = id;
     this.#session = session;
@@ -93,11 +96,9 @@ export class Shutdown {
     announceWithin: (leftMs: number) => Promise<BrokerAnswers['shutdown']>,
     { timeoutMs = DEFAULT_STOP_MS, quiesce = () => true, quiesceMs = QUIESCE_MS }: CloseOptions,
   ): Promise<string[]> {
-    if (!(timeoutMs >= 0 && timeoutMs <= MAX_STOPPING_MS)) {
-      throw new EvenkeelError(
-        'invalid_argument',
-        `timeoutMs must be 0 to ${MAX_STOPPING_MS}, not ${timeoutMs}`,
-      );
+    const mostMs = MAX_STOPPING_MS + this.#stopWaitMs;
+    if (!(timeoutMs >= 0 && timeoutMs <= mostMs)) {
+      throw new EvenkeelError('invalid_argument', `timeoutMs must be 0 to ${mostMs}, not ${timeoutMs}`);
     }
     const session = this.#session;
     const { view } = session;

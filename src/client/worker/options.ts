@@ -1,4 +1,4 @@
-import { MAX_TRAIT_MS } from '../../../placement/model/broker/traits.ts';
+import { MAX_TRAIT_MS, MAX_WORK_WAIT_MS } from '../../../placement/model/broker/traits.ts';
 import { resourceSettings } from '../../../placement/model/resource/resource.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { Random } from '../../platform/random.ts';
@@ -49,7 +49,10 @@ export interface ServedShard<Name extends string = string, State = undefined> ex
   Name,
   State
 > {
-  /** The shard's own signal, as `onShard` gets it: it aborts when a hand-over begins. End long answers with it. */
+  /**
+   * Aborts when the shard wants to leave: when a move begins to wait for this work, and at the latest when the hand-over begins.
+   * End a long poll with it. For a WebSocket or a GET of an event stream, it aborts only with the hand-over.
+   */
   readonly leaving: AbortSignal;
   /**
    * Loads the shard again, as after a write of unknown outcome. No further work begins on this `state`. The calls under way
@@ -177,6 +180,13 @@ export interface WorkerOptions<
   readonly onEvent?: ((event: WorkerEvent<NoInfer<Name>>) => void) | undefined;
   /** Gets failed handlers, refusals and lost leases. By default they are written to standard error. */
   readonly onError?: ((error: EvenkeelError) => void) | undefined;
+  /**
+   * How long a planned move waits for the requests and calls that run on a shard, while the worker goes on serving it, ms;
+   * 300,000 by default, at most 3,600,000. With 0, the hand-over begins at once.
+   */
+  readonly moveWaitMs?: number | undefined;
+  /** The same for a stop, ms; 0 by default, at most 3,600,000. Raise the grace period of your supervisor by as much. */
+  readonly stopWaitMs?: number | undefined;
   /** How long a hand-over waits for `onShard` and the requests of a shard, ms; 5,000 by default, at most 60,000. */
   readonly handOverMs?: number | undefined;
   /** How long `onDeactivate` may take beyond `handOverMs`, ms; 5,000 by default, at most 60,000. */
@@ -223,6 +233,8 @@ const RULES: Rules<WorkerOptions> = {
   check: FUNCTION,
   onEvent: FUNCTION,
   onError: FUNCTION,
+  moveWaitMs: wholeNumber(0, MAX_WORK_WAIT_MS),
+  stopWaitMs: wholeNumber(0, MAX_WORK_WAIT_MS),
   handOverMs: wholeNumber(0, MAX_TRAIT_MS),
   saveMs: wholeNumber(0, MAX_TRAIT_MS),
   clusterId: TEXT,

@@ -12,9 +12,11 @@ import { LazySignal } from './lazy-signal.ts';
 import type { WorkerMonitor } from './monitor.ts';
 import type { ActiveShard, NewShard, OwnedShard, ServedShard, ShardHandlers } from './options.ts';
 import type { RequestOutcome } from './request-counts.ts';
+import { RunningWork, type Job } from './running-work.ts';
 import type { SaveRecord } from './save-record.ts';
 import { setScope, type Outcome, type RequestScope, type ScopedWork } from './scopes.ts';
-import { ShardTickets, type Ticket } from './tickets.ts';
+import { ShardOfRequest } from './shard-of-request.ts';
+import { isPresentWorkAwaited, ShardTickets, type Ticket } from './tickets.ts';
 
 /** How often an ownership looks whether the saves of `stateByKey` have ended, once they outlast its limit, ms. */
 const SAVES_POLL_MS = 250;
@@ -79,6 +81,7 @@ type Phase = 'activating' | 'active' | 'draining' | 'saving' | 'ended';
 export class Ownership<Name extends string, State> implements RequestScope {
   /** The shard as `owns` returns it. Its `state` is added once `onActivate` has returned. */
   readonly shard: OwnedShard<Name>;
+  readonly work: RunningWork;
   readonly #host: OwnershipHost<Name, State>;
   readonly #events: OwnershipEvents;
   /** Aborts when the phase becomes `draining`. */
@@ -97,8 +100,7 @@ export class Ownership<Name extends string, State> implements RequestScope {
   /** Requests that wait for the end of `activating`. */
   readonly #waiting: (() => void)[] = [];
   readonly #onAbort = new Set<() => void>();
-  /** It is `null` if the worker makes no calls, which spares its requests an async context. */
-  readonly #tickets: ShardTickets | null;
+  readonly #tickets: ShardTickets;
   #queues: KeyQueues | null = null;
   #keyScope: KeyScope | null = null;
   #phase: Phase = 'activating';
@@ -123,7 +125,16 @@ export class Ownership<Name extends string, State> implements RequestScope {
     this.#events = events;
     this.#limit = new ResettableTimer(host.clock);
     this.#hurry = new ResettableTimer(host.clock);
-    this.#tickets = host.handlers.onCall === undefined ? null : new ShardTickets(host.clock);
+    this.#tickets = new ShardTickets(host.clock);
+    const { clock, handOverMs } = host;
+    this.work = new RunningWork({
+      clock,
+      handOverMs,
+      onHold: (isHolding) => {
+        if (isHolding) this.#tickets.beginLeaving(handOverMs);
+        else if (this.isOwned) this.#tickets.endLeaving();
+      },
+    });
     // The limit on listeners is lifted, since any number of requests may listen to the signal.
     setMaxListeners(0, this.#owning.signal);
     setScope(this.shard, this);
@@ -139,7 +150,7 @@ export class Ownership<Name extends string, State> implements RequestScope {
 
   /** Whether the shard has work under way that may still call another key. */
   get mayCall(): boolean {
-    return this.#tickets?.isIdle === false && !this.#serving.isAborted;
+    return this.#host.handlers.onCall !== undefined && !this.#tickets.isIdle && !this.#serving.isAborted;
   }
 
   get savesOnlyAtEnd(): boolean {
@@ -181,7 +192,7 @@ export class Ownership<Name extends string, State> implements RequestScope {
       isExclusive: () => this.#host.isExclusive?.() ?? true,
       hasKey: (key) => shardOf(key, shards) === this.shard.shard,
       holdSave: () => this.#holdSave(),
-      asWork: (work) => this.#asWork(work),
+      asWork: (work) => this.#tickets.run(undefined, work),
       reloadShardIf: (holds) => this.#reloadIf(holds),
       onStuck: (pending) => this.#savesStuck(pending),
       onDiscarded: (key) => this.#host.monitor.keyDiscarded(this.shard, key),
@@ -201,13 +212,20 @@ export class Ownership<Name extends string, State> implements RequestScope {
   takes(ticket: Ticket | undefined): boolean {
     const awaitsWork = this.#phase === 'draining' && this.#isActivated && !this.#serving.isAborted;
     if (!awaitsWork || ticket === undefined) return false;
-    return (this.#awaitsOthers && ticket.isStopping === true) || this.#tickets?.takes(ticket) === true;
+    return (this.#awaitsOthers && ticket.isStopping === true) || this.#tickets.takes(ticket);
+  }
+
+  /** Whether the shard of a last worker has become idle, and so begins no work but what the running work awaits. */
+  refuses(ticket: Ticket | undefined): boolean {
+    return this.work.isClosed && !this.#isAwaited(ticket);
   }
 
   /** Runs a request once the shard is active. Returns `null`, without a call of `work`, if the ownership ends first. */
   async run<T>(key: string, work: ScopedWork<Name, State, T>, ticket?: Ticket): Promise<Outcome<T> | null> {
     if (this.#phase === 'activating') await new Promise<void>((resolve) => this.#waiting.push(resolve));
-    if (!(this.isActive || this.takes(ticket)) || !this.#host.confirmRight()) return null;
+    for (let held; (held = this.#isAwaited(ticket) ? null : this.work.admit(key));) await held;
+    if (!(this.isActive || this.takes(ticket)) || this.refuses(ticket) || !this.#host.confirmRight())
+      return null;
     const { monitor } = this.#host;
     const release = this.hold();
     const keys = this.#keyScope;
@@ -218,14 +236,15 @@ export class Ownership<Name extends string, State> implements RequestScope {
       monitor.requests.requestEnded(answer);
       keys?.host.loads.answered(key, answer);
     };
+    const job = this.work.begin();
+    const letGo = (): void => this.work.end(job);
+    if (this.#tickets.isInBackground) letGo();
     const usesOfKey = (): number => keys?.usesOf(key) ?? 0;
     monitor.requestBegan();
     keys?.countRequest(key, 1);
     try {
-      const value = await this.#asWork(
-        () => work(this.#forRequest(key), { scope: this, count, usesOfKey }),
-        ticket,
-      );
+      const running = { scope: this, fenced: this.shard.signal, letGo, count, usesOfKey };
+      const value = await this.#tickets.run(ticket, () => work(this.#forRequest(key, job), running), job);
       count('succeeded');
       this.checkLease();
       return { value, isLate: this.#serving.isAborted };
@@ -235,6 +254,7 @@ export class Ownership<Name extends string, State> implements RequestScope {
     } finally {
       keys?.countRequest(key, -1);
       monitor.requestEnded();
+      letGo();
       release();
     }
   }
@@ -246,9 +266,17 @@ export class Ownership<Name extends string, State> implements RequestScope {
     work: ScopedWork<Name, State, T>,
     ticket?: Ticket,
   ): Promise<Outcome<T> | null> {
-    return (this.#queues ??= new KeyQueues(this.#host.clock)).run(key, maxQueued, () =>
-      this.run(key, work, ticket),
-    );
+    const queues = (this.#queues ??= new KeyQueues(this.#host.clock));
+    const run = (): Promise<Outcome<T> | null> =>
+      queues.run(key, maxQueued, () => this.run(key, work, ticket));
+    return this.#isAwaited(ticket) ? this.work.passing(key, run) : run();
+  }
+
+  /** Whether new work is held back, and the work for which a move waits may be waiting for this. */
+  #isAwaited(ticket: Ticket | undefined): boolean {
+    if (!this.work.isHolding || ticket?.isBackground === true) return false;
+    if (this.work.isIdle) return this.work.isLast && (ticket !== undefined || isPresentWorkAwaited());
+    return ticket === undefined ? isPresentWorkAwaited() : this.#tickets.takes(ticket);
   }
 
   hold(onAbort?: () => void): () => void {
@@ -286,7 +314,8 @@ export class Ownership<Name extends string, State> implements RequestScope {
   end(): void {
     if (!this.isOwned) return;
     this.#enter('draining');
-    this.#tickets?.beginLeaving(this.#host.handOverMs);
+    this.work.stopSeeking();
+    this.#tickets.beginLeaving(this.#host.handOverMs);
     this.#queues?.dismiss();
     this.#drainingAtMs = this.#host.clock.now();
     this.#limit.set(() => this.#drainTimedOut(), this.#host.handOverMs);
@@ -365,13 +394,7 @@ export class Ownership<Name extends string, State> implements RequestScope {
     return this.#isActivated ? this.#host.handlers.onDeactivate !== undefined : this.pendingSaves !== null;
   }
 
-  /** Runs work that a hand-over waits for. */
-  #asWork<T>(work: () => T | Promise<T>, ticket?: Ticket): T | Promise<T> {
-    return this.#tickets === null ? work() : this.#tickets.run(ticket, work);
-  }
-
-  #forRequest(key: string): ServedShard<Name, State> {
-    const { resource, shard, epoch, state, signal: leaving } = this.#active;
+  #forRequest(key: string, job: Job): ServedShard<Name, State> {
     const reload = (): void => {
       const values = this.#wholeState;
       if (values !== undefined) values.reload(key);
@@ -379,10 +402,7 @@ export class Ownership<Name extends string, State> implements RequestScope {
       // serve it.
       else this.end();
     };
-    return withSure(
-      { resource, shard, epoch, state, signal: this.#serving.signal, leaving, reload },
-      this.#host.isSure,
-    );
+    return new ShardOfRequest(this.#active, { signal: this.#serving.signal, attempt: job.leaving, reload });
   }
 
   #reloadIf(holds: () => boolean): void {
@@ -424,7 +444,7 @@ export class Ownership<Name extends string, State> implements RequestScope {
         this.#limit.clear();
         this.#enter('active');
         monitor.activated(this.shard, clock.now() - startedAtMs);
-        await this.#asWork(() => handlers.onShard?.(this.#active));
+        await this.#tickets.run(undefined, () => handlers.onShard?.(this.#active));
       }
     } catch (cause) {
       if (this.isOwned) {
@@ -464,7 +484,7 @@ export class Ownership<Name extends string, State> implements RequestScope {
   #save(): void {
     const { clock, handOverMs, saveMs } = this.#host;
     this.#enter('saving');
-    this.#tickets?.endLeaving();
+    this.#tickets.endLeaving();
     this.#queues?.dismiss();
     this.#hurry.clear();
     this.#abort(this.#serving);

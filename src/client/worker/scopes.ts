@@ -43,6 +43,10 @@ export interface RequestScope {
 /** What the work of one request gets beside its shard. */
 export interface RunningRequest {
   readonly scope: RequestScope;
+  /** Aborts when the hand-over begins. The request's own `leaving` may abort earlier. */
+  readonly fenced: AbortSignal;
+  /** Says that no move needs to wait for the request, since it ends at the fence, or goes on without the shard. */
+  readonly letGo: () => void;
   /**
    * Records the request's outcome for the next heartbeat. Only the first call counts, and the end of the work
    * makes such a call itself.

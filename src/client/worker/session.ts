@@ -150,6 +150,7 @@ export class WorkerSession<Name extends string, State> {
           this.#noteKeyLoadVerdict(verdict.cannotLoad === true);
           this.#shards.discardUnsaved(discardUnsaved);
           this.#renewed(leaseMs);
+          this.#shards.waits.repeat();
           if (this.#measuresLoad) this.#loads.beat(loadReportMs);
         },
         onRefused: (error) => {
@@ -206,7 +207,9 @@ export class WorkerSession<Name extends string, State> {
 
   /** Whether the worker is stopping, and still has or admits work that may call a key. */
   get mayStillCall(): boolean {
-    return this.#phase.name === 'closing' || (this.#phase.name === 'quiescing' && this.#shards.mayCall);
+    const { name } = this.#phase;
+    if (name === 'closing') return !this.#shards.waits.isDone;
+    return name === 'quiescing' && this.#shards.mayCall;
   }
 
   get failoverMs(): number {
@@ -327,25 +330,27 @@ export class WorkerSession<Name extends string, State> {
 
   async #leave(givenMs: number | undefined, saveForMs: number): Promise<void> {
     const { clock } = this.connecting;
-    const { releaseMs, departMs, closeMs } = timesOf(this.options);
+    const { releaseMs, departMs, closeMs, stopWaitMs } = timesOf(this.options);
     const timeoutMs = givenMs ?? closeMs;
     const endMs = clock.now() + timeoutMs;
     const lastSaveAtMs = clock.now() + Math.max(saveForMs, timeoutMs + releaseMs + 100);
     const earlierFailure = this.monitor.lastFailedSave;
     const quiesce = (): boolean => {
+      if (this.#phase.name === 'closing' && this.#shards.waits.delaysStop()) return false;
       const isOverdue = this.#phase.name === 'closing' && timeoutMs > 0 && clock.now() >= endMs;
       const left = isOverdue ? this.shards().length : 0;
       if (left > 0) this.monitor.report(cutShort(left, timeoutMs));
       this.#quiesce({ isUrgent: !this.#client.isReady });
       return (this.#shards.isIdle && !this.#shards.awaitsCalls) || clock.now() >= lastSaveAtMs;
     };
+    this.#shards.waits.noteStop(Math.min(stopWaitMs, timeoutMs - departMs));
     this.#shards.close(lastSaveAtMs, timeoutMs - departMs);
     this.#enter('closing');
     const alone = new ResettableTimer(clock);
     const watchNodes = (connectedAtMs: number): void => {
       const atMs = this.#client.isReady ? clock.now() : connectedAtMs;
       if (clock.now() - atMs >= RECONNECT_MS) this.#saveAlone();
-      else alone.set(() => watchNodes(atMs), RECONNECT_MS / 10);
+      if (this.#phase.name === 'closing') alone.set(() => watchNodes(atMs), RECONNECT_MS / 10);
     };
     watchNodes(clock.now());
     try {
@@ -364,10 +369,14 @@ export class WorkerSession<Name extends string, State> {
     }
   }
 
-  /** Ends the shards of a closing worker whose nodes are away. They could not move anyway, and the saves need what is left of the lease. */
+  /**
+   * Ends the shards of a closing worker whose nodes are away. They could not move anyway, and the saves need what is left of the lease.
+   * A stop that waits for running work may last an hour, so it rides an outage out, unless a shard can be saved only at its end.
+   */
   #saveAlone(): void {
-    if (this.#phase.name === 'closing' && this.options.onDeactivate !== undefined)
-      this.#quiesce({ isUrgent: true });
+    if (this.#phase.name !== 'closing' || this.options.onDeactivate === undefined) return;
+    if (this.#shards.waits.keepsStopWaiting && !this.#shards.savesOnlyAtEnd) this.#shards.saveInDanger();
+    else this.#quiesce({ isUrgent: true });
   }
 
   #quiesce(how: { readonly isUrgent: boolean }): void {
@@ -549,7 +558,15 @@ function buildRegistration<Name extends string, State>(
     labels: {
       ...labels,
       ...Object.fromEntries(named),
-      ...traitLabels({ release, handOverMs, prepareMs, hopKey, takesCalls: onCall && true }),
+      ...traitLabels({
+        release,
+        handOverMs,
+        prepareMs,
+        moveWaitMs: times.moveWaitMs || undefined,
+        stopWaitMs: times.stopWaitMs || undefined,
+        hopKey,
+        takesCalls: onCall && true,
+      }),
     },
     ...(zone !== undefined && { zone }),
     ...(weight !== undefined && { weight }),

@@ -22,6 +22,7 @@ import { unsavedReport } from './keys/unsaved-report.ts';
 import { LeaveTogether } from './leave-together.ts';
 import type { OwnedShard, WorkerResource } from './options.ts';
 import type { Ownership, OwnershipHost } from './ownership.ts';
+import { MoveWaits } from './move-waits.ts';
 import { Preparations } from './preparations.ts';
 import { ResourceRecord } from './resource-record.ts';
 import { SaveRecord } from './save-record.ts';
@@ -71,6 +72,7 @@ interface Table<Name extends string, State> extends WorkerResource<Name> {
 
 /** Follows the rows that name a worker: confirms new shards, runs their handlers, and drains those that are fenced. */
 export class WorkerShards<Name extends string, State> {
+  readonly waits: MoveWaits;
   readonly #options: ShardsOptions<Name, State>;
   /** The table of each resource, under both its name as given and its key. */
   readonly #tables = new Map<string, Table<Name, State>>();
@@ -121,6 +123,14 @@ export class WorkerShards<Name extends string, State> {
       const ready = ids.filter((id) => this.#preparations?.isReady(id) === true);
       const rows = ready.flatMap((id) => client.view.assignments.get(id) ?? []);
       return client.reportPrepared(rows.map(({ shard, generation }) => ({ shard, generation })));
+    });
+    this.waits = new MoveWaits({
+      ...options,
+      rowOf: (id) => (this.#permission === 'serving' ? this.#led(id) : undefined),
+      workOf: (id) => this.#runners.get(id)?.ownership?.work,
+      ids: () => this.#runners.keys(),
+      mayHang: (id) => this.#runners.get(id)?.heldKeys.some(({ isDiscarding }) => isDiscarding) === true,
+      mustStay: (id) => this.#runners.get(id)?.pendingSaves?.isStuck === true || this.#stays(id),
     });
     const { onPrepare } = options.handlers;
     this.#preparations =
@@ -266,7 +276,13 @@ export class WorkerShards<Name extends string, State> {
   }
 
   unsaved(): UnsavedMessage | null {
-    return unsavedReport(this.#pendingSaves(), this.#staying(), this.#saves);
+    const checkFails = this.#checkFails;
+    const staying = this.#runners.keys().filter((id) => this.#stays(id, checkFails));
+    return unsavedReport(this.#pendingSaves(), staying.toArray(), this.#saves);
+  }
+
+  get savesOnlyAtEnd(): boolean {
+    return this.#runners.values().some(({ ownership }) => ownership?.savesOnlyAtEnd === true);
   }
 
   /** Saves what `stateByKey` has only in memory, because the lease is in danger. */
@@ -354,6 +370,7 @@ export class WorkerShards<Name extends string, State> {
   stop(): void {
     this.#departure?.stop();
     this.#together?.stop();
+    this.waits.stop();
   }
 
   /** Sends what could not be sent while the worker had no connection. */
@@ -369,15 +386,18 @@ export class WorkerShards<Name extends string, State> {
   }
 
   /**
-   * Returns the shards that should not move yet: all of a stopping worker that still saves. While the `check` fails, they are
-   * those with unsaved values, because a hand-over could not save them.
+   * Whether a shard should not move yet. That holds for all of a stopping worker that still saves. While the `check` fails, it
+   * holds for those with unsaved values, because a hand-over could not save them.
    */
-  #staying(): string[] {
-    if (this.#departure !== null)
-      return this.#departure.keepsShards ? this.measured().map(({ shard }) => shard) : [];
+  #stays(id: string, checkFails = this.#checkFails): boolean {
+    const runner = this.#runners.get(id);
+    if (this.#departure !== null) return this.#departure.keepsShards && (runner?.ownership ?? null) !== null;
+    return checkFails && runner?.hasUnsaved === true;
+  }
+
+  get #checkFails(): boolean {
     const { error, hasValues = false } = this.#options.check?.report(this.valueAtMs) ?? {};
-    if (error === undefined || hasValues) return [];
-    return [...this.#runners].flatMap(([id, { hasUnsaved }]) => (hasUnsaved ? id : []));
+    return error !== undefined && !hasValues;
   }
 
   #follow(id: string): void {
@@ -393,6 +413,7 @@ export class WorkerShards<Name extends string, State> {
       this.#serveIfActive(id, row, table);
     else this.#stopServing(id, row, seen);
     if (row !== undefined) this.#queueReports(id, row);
+    this.waits.follow(id);
   }
 
   /** Starts the handlers of a shard that this worker leads, or ends them gracefully if the shard is not active. */

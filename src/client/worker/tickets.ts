@@ -6,6 +6,7 @@
 // A hand-over can therefore wait only for one that began earlier, and only a call with a key's turn can prolong it (`takes`).
 import type { Clock } from '../../platform/clock.ts';
 import { present, withPresent } from './present.ts';
+import type { Job } from './running-work.ts';
 import { isInTurn } from './turns.ts';
 
 /** A leaving shard whose own call has been open for this long may be waiting for a key's turn, ms. */
@@ -20,6 +21,8 @@ export interface Ticket {
   readonly hasTurn: boolean;
   /** Whether the caller's worker is stopping. A shard that has no next owner takes such a call whatever its number. */
   readonly isStopping?: boolean;
+  /** Whether no move waits for the work that has made the call. A shard that looks for an idle moment holds such a call back. */
+  readonly isBackground?: boolean;
 }
 
 /** A request, a call or a handler that a hand-over waits for. */
@@ -27,6 +30,8 @@ interface Work {
   readonly shard: ShardTickets;
   /** The ticket of the call that it answers. */
   readonly ticket: Ticket | undefined;
+  /** It is absent for background work, which only a hand-over waits for, and no move before that. */
+  readonly job: Job | undefined;
   /** The work that has started it with `run`. */
   outer: Work | undefined;
   /** Timers and sockets that the work has made keep its context after its end, but no hand-over waits for their calls. */
@@ -51,25 +56,36 @@ function presentWork(): Work | undefined {
   return work?.shard instanceof ShardTickets ? (work as Work) : undefined;
 }
 
+/** Whether a move is waiting for the present work, while its shard admits no other. */
+export function isPresentWorkAwaited(): boolean {
+  for (let work = presentWork(); work?.isOver === false; work = work.outer)
+    if (work.job?.isRunning === true && work.shard.lastTaken !== Infinity) return true;
+  return false;
+}
+
 /** Makes a call with the ticket of the present work, or with none outside the work of any shard. */
 export function withTicket<T>(call: (ticket: Ticket | undefined) => Promise<T>): Promise<T> {
   let work = presentWork();
   if (work === undefined || work.isOver) return call(undefined);
   const ticket = { number: ++lastNumber, depth: 0, hasTurn: isInTurn() };
   const ends: (() => void)[] = [];
+  let isBackground = true;
   for (; work?.isOver === false; work = work.outer) {
     const { number = Infinity, depth = 0, hasTurn = false } = work.ticket ?? {};
     ticket.number = Math.min(ticket.number, number, work.shard.lastTaken);
+    isBackground &&= work.job?.isRunning !== true;
     ticket.depth = Math.max(ticket.depth, depth + 1);
     ticket.hasTurn ||= hasTurn;
     ends.push(work.shard.beginCall());
   }
-  return call(ticket).finally(() => ends.forEach((end) => end()));
+  return call(isBackground ? { ...ticket, isBackground } : ticket).finally(() =>
+    ends.forEach((end) => end()),
+  );
 }
 
 /** Says which calls one ownership takes while it leaves, and gives the calls of its work their tickets. */
 export class ShardTickets {
-  /** The highest number that the shard takes. It is finite only while a hand-over waits for the shard's work. */
+  /** The highest number that the shard takes. It is finite only while the shard admits no new work. */
   lastTaken = Infinity;
   readonly #clock: Clock;
   /** Until when a call with a turn may pass, ms. */
@@ -87,8 +103,15 @@ export class ShardTickets {
     return this.#running === 0;
   }
 
+  /** Whether the present code is part of this shard's background work, such as `onShard`. */
+  get isInBackground(): boolean {
+    const work = presentWork();
+    return work?.shard === this && !work.isOver && work.job?.isRunning !== true;
+  }
+
+  /** If the shard has been holding work back, it keeps its number, so that it does not take that work at the fence. */
   beginLeaving(handOverMs: number): void {
-    this.lastTaken = lastNumber;
+    this.lastTaken = Math.min(this.lastTaken, lastNumber);
     this.#turnsPassUntilMs = this.#clock.now() + handOverMs / 2;
   }
 
@@ -113,8 +136,8 @@ export class ShardTickets {
   }
 
   /** Runs work of this shard. */
-  async run<T>(ticket: Ticket | undefined, work: () => T | Promise<T>): Promise<T> {
-    const own: Work = { shard: this, ticket, outer: presentWork(), isOver: false };
+  async run<T>(ticket: Ticket | undefined, work: () => T | Promise<T>, job?: Job): Promise<T> {
+    const own: Work = { shard: this, ticket, job, outer: presentWork(), isOver: false };
     this.#running++;
     try {
       return await withPresent('work', own, work);

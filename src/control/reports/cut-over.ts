@@ -16,7 +16,8 @@ interface CutOversOptions extends Pick<PassesOptions, 'state' | 'nowMs' | 'stats
 }
 
 /**
- * Cuts an ephemeral shard over as soon as its fenced owner reports that it has drained. The cut-over is
+ * Cuts an ephemeral shard over as soon as its fenced owner reports that it has drained, and fences one as soon as its owner
+ * reports it idle. Nobody serves the shard at those moments. The step is
  * written instead of that report, and does not wait for the planner, which may be busy with a layout. The
  * step names the generation that the owner has drained, so it is refused if the shard has changed since.
  */
@@ -37,15 +38,24 @@ export class CutOvers {
     return isPlain && hasOwnPace(cluster.resources.get(splitShard(shard).resource), cluster);
   }
 
+  /** Like `write`, for the fences of shards that their owners have just reported as idle. */
+  fence(idle: readonly AssignmentRow[]): Promise<Set<string>> {
+    return this.#write(this.#decide(idle.filter(({ replicas }) => replicas.length === 2)));
+  }
+
   /**
    * Cuts over the shards whose owner has just reported them as drained. The rows must be current.
    *
    * @returns the shards that were cut over. A pass decides about the other shards, once their report is
    * written
    */
-  async write(drained: readonly AssignmentRow[]): Promise<Set<string>> {
+  write(drained: readonly AssignmentRow[]): Promise<Set<string>> {
+    return this.#write(this.#decide(drained.map((row) => ({ ...row, drained: true }))));
+  }
+
+  async #write(steps: Step[]): Promise<Set<string>> {
     const done = new Set<string>();
-    for await (const entry of generateStepEntries([this.#decide(drained)], this.#options.state)) {
+    for await (const entry of generateStepEntries([steps], this.#options.state)) {
       const results = (await this.#options.propose(entry)).value as readonly RowResult[];
       countRows(this.#options, entry, results, { accepted: 0, refused: 0 });
       for (const { shard, result } of results) if (result === 'accepted') done.add(shard);
@@ -55,7 +65,6 @@ export class CutOvers {
 
   #decide(rows: readonly AssignmentRow[]): Step[] {
     const { state, liveness, nowMs } = this.#options;
-    const assignments = rows.map((row) => ({ ...row, drained: true }));
     const brokers = rowsOf(
       state.brokers,
       rows.flatMap(({ replicas }) => replicas),
@@ -64,12 +73,13 @@ export class CutOvers {
       state.resources,
       rows.map(({ shard }) => splitShard(shard).resource),
     );
-    const reports = this.#options.reports.view(assignments, state.brokers, {
+    const reports = this.#options.reports.view(rows, state.brokers, {
+      ownersWork: new Map(rows.map(({ shard }) => [shard, 'idle'])),
       unheard: new Set(liveness.unheard(brokers)),
       leasedUntilMs: new Map(),
       unconfirmed: new Map(),
     });
-    return cutOvers({ ...factsOf(state), nowMs: nowMs(), brokers, resources, assignments }, reports);
+    return cutOvers({ ...factsOf(state), nowMs: nowMs(), brokers, resources, assignments: rows }, reports);
   }
 }
 

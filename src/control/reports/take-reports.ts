@@ -57,8 +57,8 @@ export async function report(
   if (params.loads !== undefined) leaderTerm.reports.loads.note(broker, params.loads);
   if (params.kept !== undefined) await noteKept(leaderTerm, state, params, params.kept);
   if (params.addresses !== undefined) await writeAddresses(leaderTerm, state, params);
-  const { copies = [], prepared = [], discards } = params;
-  if ([params.shards, copies, prepared].some((shards) => isAhead(state, shards)))
+  const { copies = [], prepared = [], work = [], discards } = params;
+  if ([params.shards, copies, prepared, work].some((shards) => isAhead(state, shards)))
     await leaderTerm.readBarrier();
   noteCopies(leaderTerm, state, params);
   const isPreparationAwaited = notePrepared(leaderTerm, state, params);
@@ -66,6 +66,7 @@ export async function report(
   if (isPreparationAwaited || affectsPlan) leaderTerm.passes.wake();
 
   for (const [at, result] of await writeChanges(leaderTerm, params, changes)) results.set(at, result);
+  if (work.length > 0) await takeWork(leaderTerm, state, params);
   for (const row of released) await release(leaderTerm, state, row);
   const keep = discards && (await displacedAmong(leaderTerm, state, discards));
   return { ...inOrder(params.shards, results), ...(keep && { keep }) };
@@ -154,6 +155,26 @@ function notePrepared(
     isAwaited = true;
   }
   return isAwaited;
+}
+
+/** Fences the shards that their owner reports as idle, and notes those that are busy. */
+async function takeWork(
+  leaderTerm: LeaderTerm,
+  state: StateView,
+  { broker, work = [] }: ReportParams,
+): Promise<void> {
+  const { cutOvers, work: known } = leaderTerm.reports;
+  const reported = work.flatMap(({ shard, generation, isIdle }) => {
+    const row = assignmentWithId(state, shard);
+    return row?.generation === generation && row.leader === broker && row.move?.awaitsWork === true
+      ? { row, isIdle }
+      : [];
+  });
+  const idle = reported.filter(({ isIdle }) => isIdle).map(({ row }) => row);
+  const fenced = idle.length === 0 ? undefined : await cutOvers?.fence(idle);
+  for (const { row, isIdle } of reported)
+    if (fenced?.has(row.shard) !== true && known.note(row, isIdle ? 'idle' : 'busy', leaderTerm.nowMs()))
+      leaderTerm.passes.wake();
 }
 
 /** Writes the reported changes to the log. Returns the result of each change, by its index in the report. */

@@ -10,6 +10,7 @@ import { CopyStates } from './copy-states.ts';
 import { CutOvers } from './cut-over.ts';
 import { FreeSpace } from './free-space.ts';
 import { OwnerReports } from './owner-reports.ts';
+import { OwnersWork } from './owners-work.ts';
 import { Recovery } from './recovery.ts';
 import { OffsetBook } from './offset-book.ts';
 import { UnsavedShards } from './unsaved-shards.ts';
@@ -34,6 +35,7 @@ export class TermReports {
   readonly unsaved: UnsavedShards;
   readonly loads: LoadRecorder;
   readonly recovery: Recovery;
+  readonly work = new OwnersWork();
   /** Writes quick cut-overs. It is `null` in a dry run, which takes no step of a move. */
   readonly cutOvers: CutOvers | null;
 

@@ -1,4 +1,9 @@
-import { MAX_STOPPING_MS, nextModeEndMs, nextPauseEndMs } from '../../../placement/model/index.ts';
+import {
+  MAX_STOPPING_MS,
+  nextModeEndMs,
+  nextPauseEndMs,
+  stopWaitMsOf,
+} from '../../../placement/model/index.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import { EvenkeelError } from '../../errors.ts';
@@ -241,11 +246,12 @@ export class BrokerUpkeep {
     const nowMs = this.#leaderTerm.nowMs();
     const known = this.#stoppingSinceMs;
     this.#stoppingSinceMs = new Map();
-    for (const { id: broker, incarnation, shutdown } of this.#options.node.state.brokers.values()) {
+    for (const { id: broker, incarnation, shutdown, labels } of this.#options.node.state.brokers.values()) {
       if (shutdown !== 'stopping') continue;
       const key = `${broker}#${incarnation}`;
       const sinceMs = known.get(key) ?? nowMs;
-      if (nowMs - sinceMs < MAX_STOPPING_MS) this.#stoppingSinceMs.set(key, sinceMs);
+      if (nowMs - sinceMs < MAX_STOPPING_MS + stopWaitMsOf({ labels }))
+        this.#stoppingSinceMs.set(key, sinceMs);
       else {
         this.#endingShutdowns.propose(
           { type: 'setCondition', broker, incarnation, stopping: false },

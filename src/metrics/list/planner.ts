@@ -102,6 +102,7 @@ export const PLANNER_METRICS = [
     'no_space',
     'no_worker',
     'out_of_sync',
+    'running_work',
     'settling',
     'unreachable',
     'unsaved',

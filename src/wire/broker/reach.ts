@@ -31,10 +31,12 @@ export function reachOfRequest(request: BrokerRequest, state: StateView): Reach 
     case 'confirm':
       return request.shards.map(({ shard }) => keyOfShard(shard));
     case 'report': {
-      const { shards, copies = [], loads = [], discards = [], prepared = [], kept } = request;
+      const { shards, copies = [], loads = [], discards = [], prepared = [], work = [], kept } = request;
       // Workers keep no records, so limited credentials may not report kept copies.
       if (kept !== undefined) return null;
-      return [...shards, ...copies, ...loads, ...discards, ...prepared].map(({ shard }) => keyOfShard(shard));
+      return [...shards, ...copies, ...loads, ...discards, ...prepared, ...work].map(({ shard }) =>
+        keyOfShard(shard),
+      );
     }
     case 'resolve':
       return [keyOfResource(request.resource)];

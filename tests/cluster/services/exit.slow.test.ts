@@ -17,6 +17,7 @@ const WAITING = `
   const wait = (what) => (console.log(what), once(process.stdin, 'data').then(String));
   const worker = await joinCluster({
     id: 'w' + port, address: 'http://127.0.0.1:' + port, resources: { ['r' + port]: { shards: 1 } }, saveMs: 60000,
+    stopWaitMs: Number(process.argv[4] ?? 0),
     onActivate: () => console.log('loaded'),
     onDeactivate: async () => { if ((await wait('saving')) === 'fail') throw new Error('no database'); },
   });
@@ -110,4 +111,17 @@ it('a process ends with 1 after a failed save, and cuts a request off after drai
     1,
     true,
   ]);
+});
+
+it('with stopWaitMs, an answer that belongs to no shard of the process outlasts drainMs', async () => {
+  const [port] = await freePorts(1);
+  const { child, exited, says } = await start('waiting.mjs', port, 0, 3_600_000);
+  const answer = fetch(`http://127.0.0.1:${port}`);
+  await Promise.all([says(/loaded/), says(/working/)]);
+  child.kill('SIGTERM');
+  await says(/saving/);
+  child.stdin.write('save');
+  await says(/answering/).then(() => sleep(1_500));
+  child.stdin.write('done');
+  expect([await (await answer).text(), await exited]).toEqual(['done', 0]);
 });

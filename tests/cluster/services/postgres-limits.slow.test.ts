@@ -62,7 +62,7 @@ describe('an edit that hangs', () => {
   });
 
   it('in a hand-over lets the changes behind it be refused before their requests are cut off', async (context) => {
-    const { carts } = await start(context, {}, { handOverMs: 2_000 });
+    const { carts } = await start(context, {}, { handOverMs: 2_000, moveWaitMs: 0 });
     await carts.join('w2');
     const [owner, began] = [carts.ownerOf('k'), gate()];
     let signal: AbortSignal | undefined;

@@ -235,7 +235,7 @@ describe('work that has begun', () => {
     { idempotent: false, status: 502, runs: ['w1'] },
     { idempotent: true, status: 200, runs: ['w1', 'w3'] },
   ])('on an owner that hangs and loses the shard: %j', async ({ idempotent, status, runs }) => {
-    const { cluster, service, w2 } = await startHttpService({ handOverMs: 0 });
+    const { cluster, service, w2 } = await startHttpService({ handOverMs: 0, moveWaitMs: 0 });
     service.options = { idempotent, timeoutMs: 60_000 };
     service.work = async ({ id, response }) => (id === 'w1' ? cluster.move('one', 0, 'w3') : response.end());
     expect([(await w2.ask('x')).status, service.runs]).toEqual([status, runs]);
@@ -336,7 +336,7 @@ describe('100 MB', () => {
   });
 
   it('of an answer wait at the owner for a slow reader, also after the shard has left', async () => {
-    const { cluster, service, w2 } = await startHttpService({ handOverMs: 0 });
+    const { cluster, service, w2 } = await startHttpService({ handOverMs: 0, moveWaitMs: 0 });
     const download = source();
     service.work = ({ response }) =>
       pipeline(download.stream, response.setHeader('content-length', 100 * MIB));

@@ -19,7 +19,11 @@ async function listen(server: Server): Promise<string> {
 /** w1 owns the only shard, whose state is the id of its worker. As with `next()` of Express, nothing waits for the route. */
 async function pair(
   route: Route,
-  { handOverMs = 60_000, ...options }: Partial<ServeOptions<'one'>> & { handOverMs?: number } = {},
+  {
+    handOverMs = 60_000,
+    moveWaitMs,
+    ...options
+  }: Partial<ServeOptions<'one'>> & { handOverMs?: number; moveWaitMs?: number } = {},
 ) {
   const cluster = await startTestCluster({ leaseMs: 60_000, timeoutMs: 100_000 });
   onTestFinished(() => cluster.close());
@@ -29,7 +33,7 @@ async function pair(
     onTestFinished(() => server.close().closeAllConnections());
     const address = await listen(server);
     const worker = await cluster.join({
-      ...{ id, address, handOverMs, resources: { one: { shards: 1 } } },
+      ...{ id, address, handOverMs, moveWaitMs, resources: { one: { shards: 1 } } },
       onActivate: () => id,
       onDeactivate: () => log.push('save'),
       onError: ({ message }) => errors.push(message),
@@ -70,7 +74,7 @@ describe('behind serve', () => {
       if (!response.headersSent) response.setHeader('x-late', '1').writeHead(200);
       response.end('done');
     };
-    const { w1, w2, begun, move } = await pair(route, { handOverMs: 100 });
+    const { w1, w2, begun, move } = await pair(route, { handOverMs: 100, moveWaitMs: 0 });
     const answers = ['/', '/begun'].flatMap((path) =>
       [w1, w2].map(({ ask }) => ask(path, { method: 'POST' }).catch(() => 'cut')),
     );

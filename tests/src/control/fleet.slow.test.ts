@@ -47,7 +47,7 @@ describe('a fleet with default settings', () => {
     expect((await world.cost(arrive)).ownerships).toBe(12);
   });
 
-  it('hands a shard over in three entries', async () => {
+  it('hands a shard over in four entries', async () => {
     const { world } = await started(1, 2);
     const states: string[] = [];
     const { feed } = world.nodes[0]!.running.node;
@@ -60,7 +60,7 @@ describe('a fleet with default settings', () => {
     feed.subscribe(feed.revision, note, () => {});
     await world.cost(() => world.join(1));
     await world.advance(200);
-    expect(states).toEqual(['w0 draining', 'w1 assigning', 'w1 active']);
+    expect(states).toEqual(['w0 active', 'w0 draining', 'w1 assigning', 'w1 active']);
     const { items } = await world.call('history.list');
     expect(items.map(({ event }) => event)).toEqual(
       expect.arrayContaining(['move_started', 'move_finished']),

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { policyFields, type FieldTable } from '../../../placement/model/index.ts';
+import { moveFields, policyFields, type FieldTable } from '../../../placement/model/index.ts';
 import { decodeBackup } from '../../../src/backup/index.ts';
 import { ADDED_EVENTS } from '../../../src/state/tables/history-row.ts';
 import * as tables from '../../../src/state/types.ts';
@@ -28,6 +28,7 @@ test('some scene uses each field and event that release 0.3.0 lacks', () => {
     ...unused(tables.brokerRowFields, ({ brokers }) => brokers),
     ...unused(tables.resourceRowFields, ({ resources }) => resources),
     ...unused(tables.assignmentRowFields, ({ assignments }) => assignments),
+    ...unused(moveFields, ({ assignments }) => assignments.flatMap(({ move }) => move ?? [])),
     ...Object.keys(ADDED_EVENTS).filter((name) => !events.has(name)),
   ]).toEqual([]);
 });

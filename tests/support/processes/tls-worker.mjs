@@ -9,14 +9,14 @@ const server = createServer({ ...keys, requestCert: true, rejectUnauthorized: fa
 await once(server.listen(0, '127.0.0.1'), 'listening');
 const address = `https://127.0.0.1:${server.address().port}`;
 const worker = await joinCluster({ id: 'owner', address, endpoints, resources: { one: { shards: 1 } } });
-server.on('request', async (request, response) => {
+server.on('request', (request, response) => {
   const { socket } = request;
   const seen = {
     ip: socket.remoteAddress,
     isAuthorized: socket.authorized,
     name: socket.getPeerCertificate?.().subject?.CN,
   };
-  response.end(JSON.stringify({ ...seen, bytes: (await text(request)).length }));
+  void text(request).then(({ length }) => response.end(JSON.stringify({ ...seen, bytes: length })));
 });
 worker.serve(server, { resource: 'one', key: () => 'a' });
 process.send(address);

@@ -20,6 +20,7 @@ interface Options {
   check?: boolean;
   /** Whether a save that has not reached the store ends when its signal aborts. */
   heedsSignals?: boolean;
+  moveWaitMs?: number;
   /** These replace the nodes and the library, as by those of another release. */
   world?: ServiceWorld;
   stateByKey?: typeof stateByKey;
@@ -77,7 +78,7 @@ export class KeyedService {
   }
 
   async join(id: string, release = 'v1') {
-    const { shards = 8, pool = Infinity, exclusive, check, more, heedsSignals } = this.#options;
+    const { shards = 8, pool = Infinity, exclusive, check, more, heedsSignals, moveWaitMs } = this.#options;
     const connections = new Semaphore(pool);
     const query = async (key: string, call: Call, signal: AbortSignal) => {
       let take = () => {};
@@ -97,6 +98,7 @@ export class KeyedService {
     const onError = ({ message }: Error) => void this.errors.push(message);
     const worker = await this.world.worker(id, {
       ...{ release, onError, resources: { jobs: { shards, exclusive } } },
+      ...(moveWaitMs !== undefined && { moveWaitMs }),
       ...(check && { check: () => query(CHECK, 'load', new AbortController().signal) }),
       ...(this.#options.stateByKey ?? stateByKey)<Counter>({
         clock: this.clock,

@@ -123,6 +123,7 @@ function waitUntilCordoned(session: Session, id: string): Promise<void> {
       const { arriving, text } = await pollBroker(session, id, 'cordon');
       return { done: arriving === 0, text, left: arriving };
     },
+    reasons: () => waitingReasons(session.client, () => true),
     afterwards: `${id} stays cordoned`,
   });
 }

@@ -5,6 +5,7 @@ import { EvenkeelError } from '../../../errors.ts';
 import { ownValue } from '../../../platform/encoding/own-value.ts';
 import { catchUpText, timeLeftText } from '../../../views/catch-up-text.ts';
 import { durationText } from '../../../views/duration.ts';
+import { moveStepText } from '../../../views/move-text.ts';
 import type { MoveItem } from '../../../wire/index.ts';
 import { parseCount } from '../../framework/arguments.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
@@ -20,7 +21,7 @@ const columnsAt = (nowMs: number | null): Column<MoveItem>[] => [
   { name: 'ROLE', cell: ({ role }) => role },
   { name: 'FROM', cell: ({ from }) => from },
   { name: 'TO', cell: ({ to }) => to },
-  { name: 'STEP', cell: ({ step }) => step },
+  { name: 'STEP', cell: (move) => moveStepText(move, nowMs) },
   { name: 'REASON', cell: ({ reason }) => reason },
   { name: 'COPIES', cell: ({ copied }) => copied },
   { name: 'STARTED', cell: ({ startedAtMs }) => agoText(startedAtMs, nowMs) },
@@ -132,7 +133,8 @@ async function moveProgress({ client }: Session, started: AdminResult<'move.star
     // The offsets are used in place of rates, which are not measured yet.
     const offsets = inSync.includes(to) ? null : (await client.call('shard.explain', { shard })).offsets;
     const end = offsets === null ? undefined : ownValue(offsets.followers, to);
-    if (offsets === null || end === undefined) return { done: false, text: `${shard}: ${move.step}` };
+    if (offsets === null || end === undefined)
+      return { done: false, text: `${shard}: ${moveStepText(move)}` };
     const copied = Math.min(end, offsets.leaderOffset);
     const text = `${shard}: ${to} has ${copied} of ${offsets.leaderOffset} records`;
     return { done: false, text, left: offsets.leaderOffset - copied };

@@ -3,6 +3,7 @@ import { resourceKey } from '../../../../placement/model/fields/names.ts';
 import { DEFAULT_PAUSE_MS, scopeFinder, type Scope } from '../../../../placement/model/layout/stop.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { exactDuration } from '../../../platform/text/durations.ts';
+import { moveStepText } from '../../../views/move-text.ts';
 import { parseCount, parseDuration, resourceArgument } from '../../framework/arguments.ts';
 import { clusterCommand, type Session } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
@@ -86,7 +87,7 @@ function untilStill(session: Session, scope: Scope): Promise<void> {
       const { items } = await session.client.call('move.list');
       moving = items
         .filter((move) => covering(move.shard, move) !== undefined)
-        .map(({ shard, to, step }) => `${shard} to ${to} (${step})`);
+        .map((move) => `${move.shard} to ${move.to} (${moveStepText(move)})`);
       const left = moving.length;
       return { done: left === 0, text: `${counted(left, 'move')} in flight`, left };
     },

@@ -3,6 +3,7 @@ import { WAITS } from '../../../../placement/model/layout/plan.ts';
 import type { AdminResult } from '../../../client/index.ts';
 import { catchUpText } from '../../../views/catch-up-text.ts';
 import { causeText, conditionText } from '../../../views/condition-text.ts';
+import { moveStepText } from '../../../views/move-text.ts';
 import { counted, table, type Column } from '../../framework/output/output.ts';
 import { historyTable } from '../history/table.ts';
 import { currentLayoutLines } from '../placement/plan-text.ts';
@@ -34,7 +35,7 @@ const columnsOf = (isService: boolean): Column<Row>[] => [
   },
   {
     name: 'MOVE',
-    cell: ({ move }) => move && `${isService ? 'owner' : move.role} to ${move.to} (${move.step})`,
+    cell: ({ move }) => move && `${isService ? 'owner' : move.role} to ${move.to} (${moveStepText(move)})`,
   },
   { name: 'GENERATION', wide: true, cell: ({ generation }) => generation },
   { name: 'EPOCH', wide: true, cell: ({ epoch }) => epoch },

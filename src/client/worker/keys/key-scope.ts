@@ -38,6 +38,8 @@ export interface HeldKeys {
   /** Starts all saves at once, without waiting in the queue or for a gap, because the lease is ending. */
   hurry(): void;
   discard(): void;
+  /** Whether such an order holds. */
+  readonly isDiscarding: boolean;
   /** Keeps the values, but saves none until the next `close`. */
   pause(): void;
   /** Saves all values. Resolves once they are saved or paused, or another ownership has taken them. */

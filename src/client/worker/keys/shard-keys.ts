@@ -171,6 +171,11 @@ export class ShardKeys<Value> implements KeyHome<Value> {
     }
   }
 
+  get isDiscarding(): boolean {
+    const { names, atMs } = this.#discarded;
+    return names.size > 0 && this.tools.clock.now() - atMs < PATIENCE_MS;
+  }
+
   open(holder: Holder): void {
     this.holder = holder;
     this.#isOpen = true;
@@ -259,8 +264,7 @@ export class ShardKeys<Value> implements KeyHome<Value> {
   }
 
   onSaveFailed(key: Key<Value>, cause: unknown): void {
-    const { names, atMs } = this.#discarded;
-    if (names.has(key.name) && this.tools.clock.now() - atMs < PATIENCE_MS) return this.#discard(key);
+    if (this.isDiscarding && this.#discarded.names.has(key.name)) return this.#discard(key);
     const isDistrusted = this.#distrusted.has(key);
     const isOverdue = this.#isOpen && this.tools.clock.now() - key.failure!.sinceMs >= this.#releaseMs;
     // A value that was only reloaded as a precaution is served again, in preference to losing it.

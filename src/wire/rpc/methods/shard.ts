@@ -40,6 +40,7 @@ import {
 import { conditionSchema } from '../schemas/conditions.ts';
 import { keyHasText } from '../../../views/key-search.ts';
 import { leadershipLines } from '../../../views/leadership.ts';
+import { moveStepText } from '../../../views/move-text.ts';
 import { defineRead, defineWrite } from '../method.ts';
 import {
   plannedMoveSchema,
@@ -406,10 +407,12 @@ const explain = defineRead({
     const holders = (explained.assignment?.replicas ?? []).flatMap((id) => brokers.get(id) ?? []);
     const resource = resources.get(splitShard(shard).resource);
     const ofService = resource !== undefined && isService(resource);
+    const move = explained.assignment?.move;
     const place = [
       ...explained.place,
       ...(explained.assignment ? leadershipLines(events, shard, explained.assignment.leader, ofService) : []),
       ...holders.flatMap((row) => modeLines(row, nowMs)),
+      ...(move?.awaitsWork === true ? [`its move to ${move.to} ${moveStepText(move, nowMs)}`] : []),
     ];
     const copyStates = known.observed?.copies?.map(({ shard: _shard, ...copy }) => copy);
     return {

@@ -7,6 +7,8 @@ import { expect, it, vi } from 'vitest';
 import type { ServedShard } from '../../../../src/client/index.ts';
 import { failureOf, keyIn, OF_W1, OF_W2, startCallService } from '../../../support/worlds/call-service.ts';
 
+/** For the tests of what happens after the fence. */
+const FENCE_AT_ONCE = { moveWaitMs: 0 };
 const untilLeaving = ({ leaving }: Pick<ServedShard, 'leaving'>) => leaving.aborted || once(leaving, 'abort');
 
 /** Returns a function that resolves once it has been called `count` times. */
@@ -21,7 +23,7 @@ it('a new call waits through a hand-over, and runs once at the next owner', asyn
   const { w1, w2, startMove } = await startCallService(async (holds, _, { id }) => {
     if (holds) await begun().then(() => mayEnd.promise);
     return id;
-  });
+  }, FENCE_AT_ONCE);
   const held = w2.call('keys', OF_W1, true);
   await begun();
   await startMove(0, 'w2');
@@ -72,7 +74,7 @@ it('a call comes back to a leaving shard by way of one that stays', async () => 
     if (key === OF_W2)
       await begun().then(() => vi.waitFor(() => expect(w1.owns('keys', OF_W1)).toBeNull(), 60_000));
     return next === undefined ? worker.id : worker.call('keys', next, rest);
-  });
+  }, FENCE_AT_ONCE);
   const call = w1.call('keys', OF_W1, [OF_W2, keyIn(0, 1)]);
   await begun();
   await startMove(0, 'w2');
@@ -86,7 +88,7 @@ it("a later call that has the turn for which a leaving shard's work waits gets t
     if (role === 'early') await begun();
     await hasTurn();
     return worker.call('keys', role === 'early' ? OF_W2 : keyIn(0, 1), 'last', { ordered: true });
-  });
+  }, FENCE_AT_ONCE);
   const early = w1.call('keys', OF_W1, 'early');
   await begun();
   await startMove(0, 'w2');
@@ -100,7 +102,7 @@ it('a handler that has begun after a hand-over does not prolong it with its call
   const { w1, startMove } = await startCallService(async (role, _, worker) => {
     if (role === 'early') await begun().then(() => mayEnd.promise);
     return role === 'late' ? worker.call('keys', OF_W1, 'last') : worker.id;
-  });
+  }, FENCE_AT_ONCE);
   const early = w1.call('keys', OF_W1, 'early');
   await begun();
   await startMove(0, 'w2');
@@ -119,7 +121,7 @@ it('a timer that finished work has started does not prolong a hand-over with its
     if (role === 'starts') later = tick.promise.then(() => worker.call('keys', OF_W1, 'last'));
     if (role === 'holds') await begun().then(() => mayEnd.promise);
     return worker.id;
-  });
+  }, FENCE_AT_ONCE);
   await w1.call('keys', OF_W1, 'starts');
   const held = w1.call('keys', OF_W1, 'holds');
   await begun();
@@ -219,7 +221,7 @@ it('a handler that outlasts the hand-over gives outcome_unknown, and only an ide
   const begun = barrier(3);
   const { w2, startMove } = await startCallService(
     (_, __, { id }) => (id === 'w1' ? begun().then(() => new Promise(() => {})) : id),
-    { handOverMs: 50 },
+    { handOverMs: 50, ...FENCE_AT_ONCE },
   );
   const calls = [false, true].map((idempotent) => failureOf(w2.call('keys', OF_W1, null, { idempotent })));
   await begun();

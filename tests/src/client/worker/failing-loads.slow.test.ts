@@ -117,6 +117,8 @@ it('loads that are slow for all move nothing when a worker joins', async () => {
     workers: 2,
     shards: 12,
     more: { idleMs: 500, save: undefined },
+    // The slow requests always overlap, so each move waits until its limit.
+    moveWaitMs: 20_000,
   });
   service.queryMs = 6_000;
   service.callEvery(50);

@@ -10,7 +10,7 @@ const NOT_OWNER = { code: 'unavailable', data: { reason: 'not_owner' } };
 const metric = (worker: Pick<Worker, 'metrics'>, name: string) =>
   worker.metrics().find((each) => each.name === `evenkeel_worker_${name}`)?.value;
 
-/** w1 owns the only shard, and w2 stands by. The state of a shard is the id of its worker. */
+/** w1 owns the only shard, and w2 stands by. The state of a shard is the id of its worker. A move hands over at once. */
 async function pair(handOverMs = 5_000) {
   const world = await ServiceWorld.start();
   const log: string[] = [];
@@ -18,6 +18,7 @@ async function pair(handOverMs = 5_000) {
     world.worker(id, {
       resources,
       handOverMs,
+      moveWaitMs: 0,
       onActivate: () => (log.push(`${id} activates`), id),
       onDeactivate: ({ state, signal }) => log.push(`${state} ${signal.aborted ? 'drops' : 'saves'}`),
     });

@@ -6,13 +6,14 @@ import { ServiceWorld } from '../../../support/worlds/service-world.ts';
 const never = () => new Promise<never>(() => {});
 const resources = { jobs: { shards: 1 } };
 
-/** w1 owns the only shard, and w2 stands by. */
+/** w1 owns the only shard, and w2 stands by. A move hands over at once. */
 async function pair(savesInMs: number, more: Partial<WorkerOptions> = {}) {
   const world = await ServiceWorld.start();
   const { clock } = world.process('store');
   const log: string[] = [];
   const [w1] = await world.workers(['w1'], {
     resources,
+    moveWaitMs: 0,
     async onDeactivate({ signal }) {
       await sleep(clock, savesInMs);
       log.push(signal.aborted ? 'too late' : 'saved');
