@@ -844,6 +844,20 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     ],
   },
   {
+    name: 'move-ignores-work',
+    fault: 'a shard is reported idle when a hold ends, although its work still runs',
+    target: 'server',
+    seeds: 10,
+    only: 'serviceTroubles',
+    edits: [
+      {
+        file: 'src/client/worker/running-work.ts',
+        find: "return this.isIdle && this.isEmpty ? 'idle' :",
+        replace: "return this.isIdle || this.#phase === 'waiting' ? 'idle' :",
+      },
+    ],
+  },
+  {
     name: 'outage-blames-workers',
     fault: 'a failure that all workers share counts against each',
     target: 'server',

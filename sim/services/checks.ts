@@ -52,7 +52,11 @@ export class FleetChecks {
       .map(({ id, worker }) => ({ id, count: worker!.shards().length }));
     const share = SHARDS / healthy.length;
     const hasIdle = healthy.some(({ count }) => count < Math.floor(SHARDS / this.#fleet.pods.length));
-    const over = healthy.filter(({ count }) => hasIdle && count > 2 * share);
+    // A shard whose move waits for running work is on its way.
+    const waiting = (id: string): number =>
+      [...state.moving.values()].filter(({ leader, move }) => leader === id && move?.awaitsWork === true)
+        .length;
+    const over = healthy.filter(({ id, count }) => hasIdle && count - waiting(id) > 2 * share);
     this.#overSinceMs = new Map(over.map(({ id }) => [id, this.#overSinceMs.get(id) ?? nowMs]));
     for (const [id, sinceMs] of this.#overSinceMs)
       if (nowMs - sinceMs > OVER_BOUND_MS)

@@ -27,6 +27,8 @@ export interface Pod {
   /** `null` while no process has joined. */
   worker: Worker<string, Set<string>> | null;
   isStopping: boolean;
+  /** How long its stop waits for running work, ms. */
+  readonly waitMs: number;
 }
 
 /** What a pod runs in place of the usual jobs. */
@@ -45,6 +47,8 @@ export class Fleet {
   /** Returns how long a save takes, ms. By default it fits into the end of a lease. */
   saveMs = (): number => SAVE_MS;
   program = (_pod: Pod, _clock: Clock): Program => ({});
+  /** How long the moves and the stops of new pods wait for running work, ms. With 0, they have the defaults. */
+  waitMs = 0;
   isDatabaseAway = false;
   /** How many crashes by a poison shard have taken other shards down too. */
   poisonCrashes = 0;
@@ -70,17 +74,17 @@ export class Fleet {
   }
 
   add(release: Release): Pod {
-    const pod = { release, id: `w${++this.#ids}`, worker: null, isStopping: false };
+    const pod = { release, id: `w${++this.#ids}`, worker: null, isStopping: false, waitMs: this.waitMs };
     this.pods.push(pod);
     this.#machines.world.guard(this.#start(pod));
     return pod;
   }
 
-  /** Sends SIGTERM, and SIGKILL after 30 s. */
+  /** Sends SIGTERM, and SIGKILL 30 s after the stop has ceased to wait. */
   async stop(pod: Pod): Promise<void> {
     if (pod.isStopping) return;
     pod.isStopping = true;
-    await Promise.race([pod.worker?.close(), this.#machines.world.pause(30_000)]);
+    await Promise.race([pod.worker?.close(), this.#machines.world.pause(30_000 + pod.waitMs)]);
     this.#machines.kill(pod.id);
     this.pods.splice(this.pods.indexOf(pod), 1);
   }
@@ -112,6 +116,7 @@ export class Fleet {
       timeoutMs: 30_000,
       resources: { [RESOURCE]: { shards: SHARDS } },
       onError: () => {},
+      ...(pod.waitMs > 0 && { moveWaitMs: pod.waitMs, stopWaitMs: pod.waitMs }),
       onActivate: async ({ shard, epoch }): Promise<Set<string>> => {
         // Owners are checked at each activation too, because a wrong ownership may be too short for the
         // periodic checks.

@@ -8,6 +8,7 @@ import { guarded, type SimWorld } from '../world/world.ts';
 import { FleetChecks } from './checks.ts';
 import { DEPLOYS, TROUBLES, type Stage } from './events.ts';
 import { Fleet, RESOURCE, SHARDS } from './fleet.ts';
+import { playLongWork } from './long-work.ts';
 import { playCleanStops } from './requests.ts';
 
 const DRAWN_ROUNDS = 3;
@@ -96,6 +97,8 @@ async function play(world: SimWorld, random: SimRandom, taken: string[]): Promis
     fleet.cured.clear();
     if (round < DRAWN_ROUNDS) await world.pause(REST_MS);
   }
+  taken.push('planned moves under long work');
+  await playLongWork(stage, admin);
   taken.push('clean stops under requests');
   await playCleanStops(stage);
 }
