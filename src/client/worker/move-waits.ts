@@ -48,11 +48,6 @@ export class MoveWaits {
     return this.#isLast && this.#allWork().every(({ isEmpty }) => isEmpty);
   }
 
-  /** Whether the worker stops, and still waits for work that is running. */
-  get keepsStopWaiting(): boolean {
-    return this.#stopWait.isSet && this.#allWork().some(({ isEmpty }) => !isEmpty);
-  }
-
   /** Acts on a shard's row. */
   follow(id: string): void {
     const { rowOf, workOf, mustStay } = this.#options;
@@ -82,7 +77,7 @@ export class MoveWaits {
 
   /**
    * Whether the stop of a worker whose shards nobody takes must wait for running work. Call it again and again. Each shard
-   * refuses new work from its first idle moment on, apart from the calls that other work makes.
+   * refuses new work from outside from its first idle moment on.
    */
   delaysStop(): boolean {
     const { ids, workOf, othersMayCall } = this.#options;

@@ -14,8 +14,8 @@ import type { ActiveShard, NewShard, OwnedShard, ServedShard, ShardHandlers } fr
 import type { RequestOutcome } from './request-counts.ts';
 import { RunningWork, type Job } from './running-work.ts';
 import type { SaveRecord } from './save-record.ts';
-import { setScope, type Outcome, type RequestScope, type ScopedWork } from './scopes.ts';
-import { ShardOfRequest } from './shard-of-request.ts';
+import { setScope, type Admission, type Outcome, type RequestScope, type ScopedWork } from './scopes.ts';
+import { shardOfRequest } from './shard-of-request.ts';
 import { isPresentWorkAwaited, ShardTickets, type Ticket } from './tickets.ts';
 
 /** How often an ownership looks whether the saves of `stateByKey` have ended, once they outlast its limit, ms. */
@@ -215,17 +215,17 @@ export class Ownership<Name extends string, State> implements RequestScope {
     return (this.#awaitsOthers && ticket.isStopping === true) || this.#tickets.takes(ticket);
   }
 
-  /** Whether the shard of a last worker has become idle, and so begins no work but what the running work awaits. */
-  refuses(ticket: Ticket | undefined): boolean {
-    return this.work.isClosed && !this.#isAwaited(ticket);
-  }
-
   /** Runs a request once the shard is active. Returns `null`, without a call of `work`, if the ownership ends first. */
-  async run<T>(key: string, work: ScopedWork<Name, State, T>, ticket?: Ticket): Promise<Outcome<T> | null> {
+  async run<T>(
+    key: string,
+    work: ScopedWork<Name, State, T>,
+    { ticket, isOutside }: Admission,
+  ): Promise<Outcome<T> | null> {
     if (this.#phase === 'activating') await new Promise<void>((resolve) => this.#waiting.push(resolve));
     for (let held; (held = this.#isAwaited(ticket) ? null : this.work.admit(key));) await held;
-    if (!(this.isActive || this.takes(ticket)) || this.refuses(ticket) || !this.#host.confirmRight())
-      return null;
+    const { isClosed } = this.work;
+    if (isClosed && isOutside === true) return null;
+    if (!(this.isActive || this.takes(ticket)) || !this.#host.confirmRight()) return null;
     const { monitor } = this.#host;
     const release = this.hold();
     const keys = this.#keyScope;
@@ -236,9 +236,8 @@ export class Ownership<Name extends string, State> implements RequestScope {
       monitor.requests.requestEnded(answer);
       keys?.host.loads.answered(key, answer);
     };
-    const job = this.work.begin();
+    const job = this.work.begin(isClosed ? this.#isAwaited(ticket) : !this.#tickets.isInBackground);
     const letGo = (): void => this.work.end(job);
-    if (this.#tickets.isInBackground) letGo();
     const usesOfKey = (): number => keys?.usesOf(key) ?? 0;
     monitor.requestBegan();
     keys?.countRequest(key, 1);
@@ -264,12 +263,12 @@ export class Ownership<Name extends string, State> implements RequestScope {
     key: string,
     maxQueued: number,
     work: ScopedWork<Name, State, T>,
-    ticket?: Ticket,
+    admission: Admission,
   ): Promise<Outcome<T> | null> {
     const queues = (this.#queues ??= new KeyQueues(this.#host.clock));
     const run = (): Promise<Outcome<T> | null> =>
-      queues.run(key, maxQueued, () => this.run(key, work, ticket));
-    return this.#isAwaited(ticket) ? this.work.passing(key, run) : run();
+      queues.run(key, maxQueued, () => this.run(key, work, admission));
+    return this.#isAwaited(admission.ticket) ? this.work.passing(key, run) : run();
   }
 
   /** Whether new work is held back, and the work for which a move waits may be waiting for this. */
@@ -402,7 +401,7 @@ export class Ownership<Name extends string, State> implements RequestScope {
       // serve it.
       else this.end();
     };
-    return new ShardOfRequest(this.#active, { signal: this.#serving.signal, attempt: job.leaving, reload });
+    return shardOfRequest(this.#active, { signal: this.#serving.signal, attempt: job.leaving, reload });
   }
 
   #reloadIf(holds: () => boolean): void {

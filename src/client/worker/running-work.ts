@@ -40,7 +40,7 @@ type Phase = 'serving' | 'holding' | 'waiting' | 'idle';
  * A slow request looks like a hung one, so this cuts nothing off, and others pay a second at most. The move's limit ends the wait.
  */
 export class RunningWork {
-  /** Whether the shard has no next owner. Once it is idle, it refuses new work, but still takes the calls of running work. */
+  /** Whether the worker stops, and the shard has no next owner. */
   isLast = false;
   readonly #options: Options;
   readonly #jobs = new Set<Job>();
@@ -76,6 +76,10 @@ export class RunningWork {
     return this.#phase === 'idle';
   }
 
+  /**
+   * Whether a shard without a next owner has become idle. It refuses new work from outside. Its background work goes on until the
+   * stop's wait ends, so it still takes all calls, but the stop waits only for those that running work awaits.
+   */
   get isClosed(): boolean {
     return this.isLast && this.isIdle;
   }
@@ -85,8 +89,11 @@ export class RunningWork {
     return this.isIdle && this.isEmpty ? 'idle' : this.#isBusy ? 'busy' : null;
   }
 
-  begin(): Job {
+  /** @param isAwaited Whether a move is to wait for the work at all. */
+  begin(isAwaited: boolean): Job {
     const job = new Job(this.#options.clock.now());
+    job.isRunning = isAwaited;
+    if (!isAwaited) return job;
     this.#jobs.add(job);
     if (this.isHolding) job.leaving.abort();
     if (this.#phase === 'holding') this.#older.add(job);

@@ -10,6 +10,8 @@ import type { Ticket } from './tickets.ts';
 /** What decides when the work of a request or a call may begin. */
 export interface Admission extends RunOptions {
   readonly ticket?: Ticket | undefined;
+  /** Whether it is an HTTP request, or a `run` that no work of a shard has led to. */
+  readonly isOutside?: boolean;
 }
 
 /** What the work of a request has returned. */

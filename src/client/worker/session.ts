@@ -31,6 +31,7 @@ import {
 import type { Admission, Outcome, ScopedWork } from './scopes.ts';
 import { Readiness } from './readiness.ts';
 import { createResource } from './resources.ts';
+import { present } from './present.ts';
 import { WorkerShards, type Permission } from './shards.ts';
 import { StoreCheck } from './store-check.ts';
 import { timesOf } from './handler-times.ts';
@@ -246,9 +247,13 @@ export class WorkerSession<Name extends string, State> {
     return this.#shards.ownershipOf(resource, key)?.shard ?? null;
   }
 
+  takesRequests(resource: Name, key: string): boolean {
+    return this.#shards.ownershipOf(resource, key)?.work.isClosed === false;
+  }
+
   ownerOf(resource: Name, key: string): Owner | null {
     const owner = this.#shards.ownerOf(resource, key);
-    return owner?.leader === this.options.id && this.owns(resource, key) === null ? null : owner;
+    return owner?.leader === this.options.id && !this.takesRequests(resource, key) ? null : owner;
   }
 
   /** Notes that running work calls a key, which a stopping worker may have to load for that. */
@@ -261,19 +266,21 @@ export class WorkerSession<Name extends string, State> {
     resource: Name,
     key: string,
     work: ScopedWork<Name, State, T>,
-    { ordered = false, maxQueued = DEFAULT_MAX_QUEUED, ticket }: Admission,
+    admission: Admission,
   ): Promise<Outcome<T> | null> | null {
+    const { ordered = false, maxQueued = DEFAULT_MAX_QUEUED, ticket } = admission;
     const ownership = this.#shards.ownershipOf(resource, key, ticket);
     return (
       ownership &&
-      (ordered ? ownership.runInOrder(key, maxQueued, work, ticket) : ownership.run(key, work, ticket))
+      (ordered ? ownership.runInOrder(key, maxQueued, work, admission) : ownership.run(key, work, admission))
     );
   }
 
   async run<T>(resource: Name, key: string, work: Work<Name, State, T>, options?: RunOptions): Promise<T> {
     checkWork('run', work);
     if (options !== undefined) checkOptions('run', options, RUN_RULES);
-    const outcome = await this.tryRun(resource, key, (shard) => work(shard), options ?? {});
+    const admission = { ...options, isOutside: present().work === undefined };
+    const outcome = await this.tryRun(resource, key, (shard) => work(shard), admission);
     if (outcome?.isLate === true && this.keepsState) throw tooLate();
     if (outcome) return outcome.value;
     this.monitor.requestRefused();
@@ -350,7 +357,7 @@ export class WorkerSession<Name extends string, State> {
     const watchNodes = (connectedAtMs: number): void => {
       const atMs = this.#client.isReady ? clock.now() : connectedAtMs;
       if (clock.now() - atMs >= RECONNECT_MS) this.#saveAlone();
-      if (this.#phase.name === 'closing') alone.set(() => watchNodes(atMs), RECONNECT_MS / 10);
+      else alone.set(() => watchNodes(atMs), RECONNECT_MS / 10);
     };
     watchNodes(clock.now());
     try {
@@ -369,14 +376,10 @@ export class WorkerSession<Name extends string, State> {
     }
   }
 
-  /**
-   * Ends the shards of a closing worker whose nodes are away. They could not move anyway, and the saves need what is left of the lease.
-   * A stop that waits for running work may last an hour, so it rides an outage out, unless a shard can be saved only at its end.
-   */
+  /** Ends the shards of a closing worker whose nodes are away. They could not move anyway, and the saves need what is left of the lease. */
   #saveAlone(): void {
-    if (this.#phase.name !== 'closing' || this.options.onDeactivate === undefined) return;
-    if (this.#shards.waits.keepsStopWaiting && !this.#shards.savesOnlyAtEnd) this.#shards.saveInDanger();
-    else this.#quiesce({ isUrgent: true });
+    if (this.#phase.name === 'closing' && this.options.onDeactivate !== undefined)
+      this.#quiesce({ isUrgent: true });
   }
 
   #quiesce(how: { readonly isUrgent: boolean }): void {

@@ -1,5 +1,5 @@
 import type { LazySignal } from './lazy-signal.ts';
-import type { ActiveShard, ServedShard } from './options.ts';
+import type { ActiveShard, OwnedShard, ServedShard } from './options.ts';
 
 interface Parts {
   readonly signal: AbortSignal;
@@ -8,45 +8,37 @@ interface Parts {
   readonly reload: () => void;
 }
 
-/** The shard as one request or call gets it. */
-export class ShardOfRequest<Name extends string, State> implements ServedShard<Name, State> {
-  // These are own properties, so that a program can copy the shard. Shared getters cost much less than closures.
-  static readonly #SURE = {
-    enumerable: true,
-    get(this: ShardOfRequest<string, unknown>): boolean {
-      return this.#shard.sure;
-    },
-  };
-  // Signals are slow to create, and most requests never ask for this one.
-  static readonly #LEAVING = {
-    enumerable: true,
-    get(this: ShardOfRequest<string, unknown>): AbortSignal {
-      return (this.#leaving ??= AbortSignal.any([this.#attempt.signal, this.#shard.signal]));
-    },
-  };
+/** A private field would be out of reach through a proxy of the shard, or an object that inherits from it. */
+const HIDDEN = Symbol('hidden');
 
-  readonly resource: Name;
-  readonly shard: number;
-  readonly epoch: number;
-  readonly state: State;
-  readonly signal: AbortSignal;
-  readonly reload: () => void;
-  declare readonly sure: boolean;
-  declare readonly leaving: AbortSignal;
-  readonly #shard: ActiveShard<Name, State>;
-  readonly #attempt: LazySignal;
-  #leaving: AbortSignal | undefined;
+interface WithHidden {
+  readonly [HIDDEN]: { readonly owned: OwnedShard; readonly attempt: LazySignal; leaving?: AbortSignal };
+}
 
-  constructor(shard: ActiveShard<Name, State>, { signal, attempt, reload }: Parts) {
-    this.resource = shard.resource;
-    this.shard = shard.shard;
-    this.epoch = shard.epoch;
-    this.state = shard.state;
-    this.signal = signal;
-    this.reload = reload;
-    this.#shard = shard;
-    this.#attempt = attempt;
-    Object.defineProperty(this, 'sure', ShardOfRequest.#SURE);
-    Object.defineProperty(this, 'leaving', ShardOfRequest.#LEAVING);
-  }
+// The getters are own properties, so that a program can copy the shard. Shared getters cost much less than closures.
+const SURE = {
+  enumerable: true,
+  get(this: WithHidden): boolean {
+    return this[HIDDEN].owned.sure;
+  },
+};
+// Signals are slow to create, and most requests never ask for this one.
+const LEAVING = {
+  enumerable: true,
+  get(this: WithHidden): AbortSignal {
+    const hidden = this[HIDDEN];
+    return (hidden.leaving ??= AbortSignal.any([hidden.attempt.signal, hidden.owned.signal]));
+  },
+};
+
+/** Returns the shard as one request or call gets it. */
+export function shardOfRequest<Name extends string, State>(
+  owned: ActiveShard<Name, State>,
+  { signal, attempt, reload }: Parts,
+): ServedShard<Name, State> {
+  const { resource, shard, epoch, state } = owned;
+  const served = { resource, shard, epoch, state, signal, reload };
+  Object.defineProperty(served, HIDDEN, { value: { owned, attempt } });
+  Object.defineProperty(served, 'sure', SURE);
+  return Object.defineProperty(served, 'leaving', LEAVING) as ServedShard<Name, State>;
 }

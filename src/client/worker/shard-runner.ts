@@ -76,7 +76,6 @@ export class ShardRunner<Name extends string, State> {
 
   /** Like `ownership`, but also one that is ending, if it still takes a call with this ticket. */
   ownershipFor(ticket: Ticket | undefined): Ownership<Name, State> | null {
-    if (this.#ownership?.refuses(ticket) === true) return null;
     return this.#ownership?.takes(ticket) === true ? this.#ownership : this.ownership;
   }
 

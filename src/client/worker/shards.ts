@@ -281,10 +281,6 @@ export class WorkerShards<Name extends string, State> {
     return unsavedReport(this.#pendingSaves(), staying.toArray(), this.#saves);
   }
 
-  get savesOnlyAtEnd(): boolean {
-    return this.#runners.values().some(({ ownership }) => ownership?.savesOnlyAtEnd === true);
-  }
-
   /** Saves what `stateByKey` has only in memory, because the lease is in danger. */
   saveInDanger(): void {
     for (const runner of this.#runners.values()) runner.saveInDanger();

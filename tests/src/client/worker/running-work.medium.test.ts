@@ -329,6 +329,14 @@ describe('a planned move', () => {
   });
 });
 
+it("a request's shard works through a copy, a proxy and an heir", async () => {
+  const { a, key } = await start();
+  const shard = await a.run('jobs', key, (served) => served);
+
+  for (const { sure, leaving } of [{ ...shard }, new Proxy(shard, {}), Object.create(shard)])
+    expect([sure, leaving === shard.leaving]).toEqual([true, true]);
+});
+
 describe("a release's trial", () => {
   it('takes another shard if its first one is busy, and cuts nothing', async () => {
     const { world, request } = await start({ release: 'v1' });
@@ -395,11 +403,8 @@ describe('a stop', () => {
     expect(a.errors).toEqual([]);
   });
 
-  it('goes on waiting while the nodes are away for a moment', async () => {
-    const { world, a, key, request } = await start({
-      stopWaitMs: 60_000,
-      ...stateByKey({ load() {}, save() {} }),
-    });
+  it('goes on waiting while the nodes are away for a moment, if it has nothing to save', async () => {
+    const { world, a, key, request } = await start({ stopWaitMs: 60_000 });
     const long = request(key, 20_000);
     void a.close();
     await world.advance(3_000);
@@ -423,6 +428,49 @@ describe('a stop', () => {
     await world.outcome(a.close(), 100_000);
 
     expect(saved.slice(0, 3)).toEqual([true, true, true]);
+  });
+
+  it('acknowledges no change that it cannot save while the nodes are away', async () => {
+    const world = await ServiceWorld.start();
+    const { clock } = world.process('store');
+    const [stored, counted] = [new Map<string, number>(), new Map<string, number>()];
+    const save = (key: string, { count }) => sleep(clock, 1_000).then(() => stored.set(key, count));
+    const [a] = await world.workers(['a'], {
+      stopWaitMs: 60_000,
+      ...stateByKey({ clock, load: () => ({ count: 0 }), save }),
+    });
+    void a.run('jobs', keyIn(1), () => sleep(clock, 50_000)).catch(() => {});
+    const count = () => {
+      const other = keyIn(1, 1);
+      const adding = a.run('jobs', other, ({ state }) => state.use(other, (value) => ++value.count));
+      adding.then((total) => counted.set(other, total)).catch(() => {});
+      clock.setTimeout(count, 50);
+    };
+    count();
+    for (const node of world.nodes) world.kill(node);
+    await world.outcome(a.close(), 100_000);
+
+    expect(counted.size).toBe(1);
+    expect(stored).toEqual(counted);
+  });
+
+  it('lets the background work of a last worker go on, and does not wait for it', async () => {
+    const world = await ServiceWorld.start();
+    const { clock } = world.process('callers');
+    const armed = Promise.withResolvers<void>();
+    const refusedWhileOwned: number[] = [];
+    const loop = async ({ shard, signal }) => {
+      for (await armed.promise; !signal.aborted;)
+        await a
+          .run('jobs', keyIn((shard + 1) % SHARDS), () => sleep(clock, 70 + shard))
+          .catch(() => sleep(clock, 10).then(() => signal.aborted || refusedWhileOwned.push(shard)));
+    };
+    const [a] = await world.workers(['a'], { stopWaitMs: 60_000, onShard: loop });
+    armed.resolve();
+    const long = a.run('jobs', keyIn(0), ({ signal }) => sleep(clock, 10_000).then(() => signal.aborted));
+    await world.outcome(a.close(), 12_000);
+
+    expect([await long, refusedWhileOwned]).toEqual([false, []]);
   });
 
   it('refuses new work for the idle shards of a last worker', async () => {
