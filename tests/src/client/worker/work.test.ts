@@ -6,7 +6,7 @@ import { ServiceWorld } from '../../../support/worlds/service-world.ts';
 const resources = { jobs: { shards: 1 } };
 
 /** w1 owns the only shard, whose state is the number of its activation. */
-async function owner() {
+async function owner(more = {}) {
   const world = await ServiceWorld.start();
   const log: string[] = [];
   let activations = 0;
@@ -14,6 +14,7 @@ async function owner() {
     resources,
     onActivate: () => ++activations,
     onDeactivate: ({ state }) => log.push(`${state} ends`),
+    ...more,
   });
   await world.until('the shard', () => activations === 1);
   const gate = new Latch();
@@ -67,7 +68,7 @@ describe('ordered calls', () => {
   });
 
   it('that wait are refused as soon as a hand-over begins', async () => {
-    const { world, log, w1, call } = await owner();
+    const { world, log, w1, call } = await owner({ moveWaitMs: 0 });
     await world.worker('w2', { resources });
     call('a', 'a1');
     const waiting = w1.run('jobs', 'a', () => 1, { ordered: true }).catch((error: unknown) => error);
