@@ -26,7 +26,7 @@ import { resourceOf } from './resource.ts';
 import { keepsDrained, notingLapses, servedBefore } from './row.ts';
 
 /** The steps that continue a move. They keep the decision that started the move. */
-const LATER_STEPS: readonly PlacementRow['step'][] = ['wait', 'fence', 'cutOver', 'seat', 'drop', 'abandon'];
+const LATER_STEPS: readonly PlacementRow['step'][] = ['fence', 'cutOver', 'seat', 'drop', 'abandon'];
 
 /** Writes the planned rows in order. Each is written unchanged or refused, and has its own result. */
 export function* placement(state: ClusterState, command: CommandOf<'placement'>): Sliced<Outcome> {
@@ -48,7 +48,7 @@ export function* placement(state: ClusterState, command: CommandOf<'placement'>)
   return done(results);
 }
 
-function writeRow(state: ClusterState, row: PlacementRow, decision: Decision): RowResult {
+function writeRow(state: ClusterState, row: PlacementRow, decision: Decision | undefined): RowResult {
   const { shard } = row;
   if (parseShard(shard) === null) return { shard, result: 'invalid_argument', detail: notAShard(shard) };
   const resource = resourceOf(state, shard);
@@ -84,7 +84,7 @@ function writeRow(state: ClusterState, row: PlacementRow, decision: Decision): R
     drained: current !== undefined && current.drained && keepsDrained(current, next),
     stagedIncarnation: stagedIncarnation(state, current, next),
     served: servedAfter(current, next),
-    decision: LATER_STEPS.includes(row.step) ? (current?.decision ?? null) : decision,
+    decision: decision ?? current?.decision ?? null,
   };
   const isAfterAbandonment = current === undefined && resource.abandoned === true;
   const resumed = isAfterAbandonment ? { epoch: next.epoch, lastEpoch: 0, end: 0 } : current?.resumed;
@@ -109,11 +109,16 @@ function servedAfter(current: AssignmentRow | undefined, next: Assignment): Serv
 }
 
 /**
- * Returns the decision to store with a row. Equal decisions of consecutive rows, as for new shards, share one
+ * Returns the decision to store with a row, unless the step continues a move. Equal decisions of consecutive rows, as for new shards, share one
  * object.
  */
-function decisionOf(state: ClusterState, row: PlacementRow, before: Decision | undefined): Decision {
+function decisionOf(
+  state: ClusterState,
+  row: PlacementRow,
+  before: Decision | undefined,
+): Decision | undefined {
   const { step, reason, rule } = row;
+  if (step === 'wait' || LATER_STEPS.includes(step)) return undefined;
   const detail = cut(row.detail, MAX_DETAIL_CHARS);
   if (before?.step === step && before.reason === reason && before.rule === rule && before.detail === detail)
     return before;

@@ -5,7 +5,7 @@ import {
   REASONS,
   registrationFields,
   resourceFields,
-  stepShape,
+  DECISION_STEPS,
   versionOf,
   type FieldTable,
   type Cause,
@@ -201,7 +201,7 @@ export type Served = (typeof SERVED)[number];
 
 /** The decision that last placed, promoted or moved a shard. */
 const decisionFields = {
-  step: { ...stepShape, meaning: 'what was written' },
+  step: { type: 'oneOf', of: DECISION_STEPS, meaning: 'what was written' },
   reason: { type: 'oneOf', of: REASONS, meaning: 'why it was written' },
   rule: { type: 'text', meaning: 'a stable code of the rule that decided' },
   detail: { type: 'text', meaning: 'for people' },

@@ -2,8 +2,8 @@ import { assignmentFields, MOVE_ROLES, reasonShape } from './assignment.ts';
 import { versionOf } from '../features.ts';
 import type { FieldTable, RowOf } from '../fields/field.ts';
 
-/** Every kind of write that a pass may decide. */
-export const STEPS = [
+/** The steps that a row may name as its decision. Old clients read those from backups, so the list cannot grow. */
+export const DECISION_STEPS = [
   'place',
   'promote',
   'stage',
@@ -13,13 +13,13 @@ export const STEPS = [
   'seat',
   'drop',
   'abandon',
-  'wait',
 ] as const;
+/** Every kind of write that a pass may decide. */
+export const STEPS = [...DECISION_STEPS, 'wait'] as const;
 /** The kind of one write. */
 export type StepName = (typeof STEPS)[number];
 
-/** The shape of a field whose value is a `StepName`. */
-export const stepShape = { type: 'oneOf', of: STEPS, added: { wait: versionOf('waitingMoves') } } as const;
+const stepShape = { type: 'oneOf', of: STEPS, added: { wait: versionOf('waitingMoves') } } as const;
 
 /** The value of `Why.rule` for steps that an operator requests. */
 export const BY_HAND = 'operator';

@@ -6,10 +6,11 @@ import type {
   Policy,
   Resource,
 } from '../../../placement/model/index.ts';
-import type { BrokerRow } from '../../state/index.ts';
+import type { BrokerRow, Decision } from '../../state/index.ts';
 
 /** A row of the planner, with the conditions under which it is written. */
 export interface OldStep extends DecidedStep {
+  readonly step: Decision['step'];
   readonly reason: Reason;
   readonly resourceRevision: number;
   readonly rule: string;
