@@ -9,6 +9,7 @@ import {
 import { EvenkeelError } from '../../../errors.ts';
 import { exactDuration } from '../../../platform/text/durations.ts';
 import { ledAloneText } from '../../../views/broker-modes.ts';
+import { moveStepText } from '../../../views/move-text.ts';
 import type { BrokerItem } from '../../../wire/index.ts';
 import { parseDuration } from '../../framework/arguments.ts';
 import { waitUntilBalanced } from '../../framework/wait/balanced.ts';
@@ -123,7 +124,10 @@ function waitUntilCordoned(session: Session, id: string): Promise<void> {
       const { arriving, text } = await pollBroker(session, id, 'cordon');
       return { done: arriving === 0, text, left: arriving };
     },
-    reasons: () => waitingReasons(session.client, () => true),
+    reasons: async () =>
+      (await session.client.call('move.list')).items
+        .filter(({ to, awaitsWork }) => to === id && awaitsWork === true)
+        .map((move) => `${move.shard} ${moveStepText(move)}`),
     afterwards: `${id} stays cordoned`,
   });
 }

@@ -268,6 +268,8 @@ describe('a planned move', () => {
     expect((await cli('broker drain a --wait-timeout 10s')).note).toContain(
       '1 waiting, running_work: a serves it until its running requests and calls have ended',
     );
+    await world.worker('c');
+    expect((await cli('broker cordon b --wait-timeout 5s')).note).toMatch(/jobs\/\d waits for running work/);
     expect((await cli('move list')).out).toMatch(/waits for running work, for [\d.]+ s so far/);
   });
 
