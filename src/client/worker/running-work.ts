@@ -37,7 +37,7 @@ type Phase = 'serving' | 'holding' | 'waiting' | 'idle';
 /**
  * The requests and calls of one ownership. While a move waits, it looks for a moment without any.
  *
- * A slow request looks like a hung one, so this cuts nothing off, and others pay a second at most. The move's limit ends the wait.
+ * A slow request looks like a hung one, so this cuts nothing off. Each attempt delays new work briefly, and the move's limit ends the wait.
  */
 export class RunningWork {
   /** Whether the worker stops, and the shard has no next owner. */
