@@ -10,9 +10,10 @@ export const MAIN = process.env['TEST_MAIN'] ?? join(ROOT, 'dist', 'src', 'main.
 
 /**
  * Below the ports that Linux, macOS and Windows use for outgoing connections. Such a connection could
- * otherwise take the port of a process while it restarts. They are also below those that `dev` and `sidecar` choose.
+ * otherwise take the port of a process while it restarts. They are also below those that `dev` and `sidecar` choose,
+ * and above 10080, the highest port to which `fetch` and browsers refuse to connect.
  */
-const PORTS = { first: 10_000, count: 9_999 };
+const PORTS = { first: 10_100, count: 9_900 };
 /** Three test files run at a time. Each takes every third port, so none takes what another has chosen. */
 const STEP = 3;
 const OFFSET = Number(process.env['VITEST_POOL_ID'] ?? 0) % STEP;
