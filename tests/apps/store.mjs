@@ -11,6 +11,8 @@ export const settings = {
   id: `app-${port}`,
   address: `http://127.0.0.1:${port}`,
   release: RELEASE,
+  // Two keys of the test share a shard, whose slow requests always overlap.
+  moveWaitMs: 15_000,
   resources: { lists: { shards: 256 } },
 };
 
