@@ -1,6 +1,7 @@
 import { Agent } from 'node:http';
 import { Agent as TlsAgent } from 'node:https';
 import { EvenkeelError } from '../../errors.ts';
+import { Bag } from '../../platform/bag.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { mayHaveBegun } from '../begun.ts';
 import type { Owners } from '../worker/owners.ts';
@@ -45,7 +46,7 @@ interface Forwarding extends Pick<UpgradeOptions, 'agent'> {
 export class Forwarder {
   readonly #options: ForwarderOptions;
   readonly #agents = { withKey: agentsWith(IDLE_MS.withKey), withoutKey: agentsWith(IDLE_MS.withoutKey) };
-  readonly #hops = new Set<Hop>();
+  readonly #hops = new Bag<Hop>();
   #isStopped = false;
 
   constructor(options: ForwarderOptions) {
@@ -73,7 +74,7 @@ export class Forwarder {
       const hopKey = owners.routes.hopKeyOf(target);
       const agent = forwarding.agent ?? this.#agents[hopKey ? 'withKey' : 'withoutKey'][origin.protocol];
       const hop = new Hop(caller, { origin, hopKey, agent, clock, idempotent, waitMs: endMs - clock.now() });
-      this.#hops.add(hop);
+      const forget = this.#hops.add(hop);
       if (this.#isStopped) hop.endIfEndless();
       try {
         await owners.deliver(resource, target, hop);
@@ -85,7 +86,7 @@ export class Forwarder {
         if (caller.body.isWhole) throw error;
         throw new EvenkeelError('limit_exceeded', 'the body is too long to be sent again');
       } finally {
-        this.#hops.delete(hop);
+        forget();
         this.#disconnectIfDone();
       }
     });

@@ -1,7 +1,8 @@
-import type { IncomingHttpHeaders, IncomingMessage, OutgoingHttpHeaders } from 'node:http';
-import { isIPv6 } from 'node:net';
+import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import { fieldOf } from '../../platform/thrown.ts';
-import { valuesAsSent } from './as-sent.ts';
+import { valuesAsSent, type RawHead } from './as-sent.ts';
+
+type Lines = Record<string, string | string[]>;
 
 /**
  * The header that marks a request as forwarded by a worker. Its value is `<random text>;wait=<ms>`. It grants
@@ -51,58 +52,68 @@ export function isChangedByHop(name: string, more: readonly string[]): boolean {
   return CHANGED_BY_HOP.has(name) || more.includes(name);
 }
 
-/** Returns the further headers that the caller has declared as hop-by-hop, in lower case. */
-export function namedByConnection(request: IncomingMessage): string[] {
-  const named = valuesAsSent(request, 'connection').join().toLowerCase();
+/** Returns the further headers that the sender has declared as hop-by-hop, in lower case. */
+export function namedByConnection(message: RawHead): string[] {
+  const named = valuesAsSent(message, 'connection').join().toLowerCase();
   if (named === '' || named === 'keep-alive') return [];
   return named.split(',').map((name) => name.trim());
 }
 
-/** Returns the headers of an answer that a proxy passes on. */
-export function endToEnd(headers: IncomingHttpHeaders): OutgoingHttpHeaders {
-  const named = headers.connection?.split(',').map((name) => name.trim().toLowerCase());
-  const kept: OutgoingHttpHeaders = {};
-  for (const name in headers) {
-    if (!HOP_BY_HOP.has(name) && named?.includes(name) !== true) kept[name] = headers[name];
+/**
+ * Returns the headers of an answer that a proxy passes on, with their spelling and their repeated lines.
+ *
+ * @param dropped Matches the names, in lower case, of further headers to leave out.
+ */
+export function endToEnd(rawHeaders: readonly string[], dropped?: RegExp): OutgoingHttpHeaders {
+  const named = namedByConnection({ rawHeaders });
+  const spellings = new Map<string, string>();
+  const kept: Lines = {};
+  for (let at = 0; at < rawHeaders.length; at += 2) {
+    const name = rawHeaders[at]!.toLowerCase();
+    if (HOP_BY_HOP.has(name) || named.includes(name) || dropped?.test(name) === true) continue;
+    addLine(kept, spellings.getOrInsert(name, rawHeaders[at]!), rawHeaders[at + 1]!);
   }
-  return kept;
+  const length = spellings.get('content-length');
+  if (length === undefined || !spellings.has('content-disposition')) return kept;
+  // If Node sees the length first, it changes or refuses a `Content-Disposition` with characters beyond ASCII.
+  const { [length]: value, ...others } = kept;
+  return { ...others, [length]: value };
+}
+
+function addLine(lines: Lines, name: string, value: string): void {
+  const earlier = Object.hasOwn(lines, name) ? lines[name] : undefined;
+  if (earlier === undefined) lines[name] = value;
+  else if (Array.isArray(earlier)) earlier.push(value);
+  else if (name !== 'host') lines[name] = [earlier, value];
 }
 
 /**
  * Returns the headers with which a request is forwarded, by their names in lower case. They lack the program's
  * changes to `headers`, which the owner will make itself.
  */
-export function forwardedHeaders(request: IncomingMessage): OutgoingHttpHeaders {
+export function forwardedHeaders(request: IncomingMessage, dropped?: RegExp): OutgoingHttpHeaders {
   const { rawHeaders } = request;
   const named = namedByConnection(request);
-  const kept: Record<string, string | string[]> = {};
+  const kept: Lines = {};
   for (let at = 0; at < rawHeaders.length; at += 2) {
     const name = rawHeaders[at]!.toLowerCase();
-    const value = rawHeaders[at + 1]!;
     // `Expect` is dropped, since this worker has already sent "100 Continue" to the caller.
     const isDropped = HOP_BY_HOP.has(name) || name === 'expect' || name === CALLER_HEADER;
-    if (isDropped || named.includes(name)) continue;
-    const earlier = Object.hasOwn(kept, name) ? kept[name] : undefined;
-    if (earlier === undefined) kept[name] = value;
-    else if (Array.isArray(earlier)) earlier.push(value);
-    else if (name !== 'host') kept[name] = [earlier, value];
+    if (isDropped || named.includes(name) || dropped?.test(name) === true) continue;
+    addLine(kept, name, rawHeaders[at + 1]!);
   }
   return kept;
 }
 
-/** Names the caller as a proxy does (RFC 7239), for an owner that cannot check a proof. */
-export function nameCaller({ socket, httpVersion }: IncomingMessage, headers: OutgoingHttpHeaders): void {
-  const append = (name: string, value: string): void => {
-    const earlier = headers[name];
-    headers[name] = earlier === undefined ? value : [earlier, value].flat().join(', ');
-  };
+/**
+ * Names the caller as a proxy does, for a server that cannot check a proof. It says no more than it must, since a word about
+ * this connection, such as `proto=http`, would contradict what a balancer has said about the caller's.
+ */
+export function nameCaller({ socket }: IncomingMessage, headers: OutgoingHttpHeaders): void {
   const { remoteAddress: from = 'unknown' } = socket;
-  const host = headers.host === undefined ? '' : `;host="${headers.host.replaceAll(/["\\]/g, '\\$&')}"`;
-  const proto = fieldOf(socket, 'encrypted') === true ? 'https' : 'http';
-  append('forwarded', `for=${isIPv6(from) ? `"[${from}]"` : from}${host};proto=${proto}`);
-  append('x-forwarded-for', from);
-  append('via', `${httpVersion} evenkeel`);
-  headers['x-forwarded-proto'] ??= proto;
+  const earlier = headers['x-forwarded-for'];
+  headers['x-forwarded-for'] = earlier === undefined ? from : [earlier, from].flat().join(', ');
+  if (fieldOf(socket, 'encrypted') === true) headers['x-forwarded-proto'] ??= 'https';
 }
 
 /** Adds the proof of a hop. The headers of earlier proxies are left out, since its claim has them. */
@@ -141,14 +152,4 @@ export function waitOf(mark: string): number {
 /** Whether a `Content-Type` is that of server-sent events. */
 export function isEventStream(type: unknown): boolean {
   return typeof type === 'string' && /^text\/event-stream/i.test(type);
-}
-
-/**
- * Moves `Content-Length` behind the other headers. If Node sees the length first, it changes or refuses a
- * `Content-Disposition` with characters beyond ASCII.
- */
-export function lengthLast(headers: OutgoingHttpHeaders): OutgoingHttpHeaders {
-  if (headers['content-disposition'] === undefined) return headers;
-  const { 'content-length': length, ...others } = headers;
-  return length === undefined ? others : { ...others, 'content-length': length };
 }

@@ -21,7 +21,8 @@ import {
   onEnd,
   type Caller,
 } from './caller.ts';
-import { endToEnd, forwardedHeaders, lengthLast, nameCaller, spelledAsSent } from './headers.ts';
+import { forwardedHeaders, nameCaller, spelledAsSent } from './headers.ts';
+import { MAX_HEAD_BYTES, relayAnswer, relayBody, relayInterim } from './relay.ts';
 import { tunnel } from './tunnel.ts';
 
 /** Servers that follow CGI take `Evenkeel_Key` for `Evenkeel-Key`, so any separator counts. */
@@ -39,6 +40,8 @@ export interface ProxyOptions {
   readonly headers?: OutgoingHttpHeaders | undefined;
   /** How long the server may still work on a request whose caller has left, ms; 30,000 by default. A hand-over waits for it. */
   readonly abandonedMs?: number | undefined;
+  /** Called with the cause if the caller gets 502, or if its answer breaks off. */
+  readonly onFailure?: ((cause: Error, request: IncomingMessage) => void) | undefined;
 }
 
 /**
@@ -60,10 +63,11 @@ export function proxyRequest(
       ? length !== undefined && { 'content-length': length }
       : { 'transfer-encoding': coding };
   const passed = pass(callerOfRequest(request, response, NO_BODY), options, { ...framing });
+  if (!hasBody(request)) return passed.end();
+  request.pause();
+  passed.once('socket', () => relayBody(request, passed));
   // After an early answer, the rest of the body is dropped, or it would hold up the next request on the caller's connection.
-  if (hasBody(request)) request.pipe(passed).on('close', () => request.unpipe().resume());
-  else passed.end();
-  return passed;
+  return passed.on('close', () => request.readableEnded || request.unpipe().resume());
 }
 
 /** Like `proxyRequest`, for the event `upgrade` of a server. The request closes once the server has answered, and the tunnel goes on. */
@@ -75,54 +79,50 @@ export function proxyUpgrade(
 ): ClientRequest {
   const caller = callerOfUpgrade(request, socket, head);
   return pass(caller, options, { connection: 'upgrade', upgrade: request.headers.upgrade })
-    .once('upgrade', (answer, socket, head) => tunnel(caller, { answer, socket, head }, clock))
+    .once('upgrade', (answer, socket, head) => tunnel(caller, { answer, socket, head }, clock, OWN_HEADER))
     .end();
 }
 
 function pass(caller: Caller, options: ProxyOptions, framing: OutgoingHttpHeaders): ClientRequest {
   const { request, stream } = caller;
-  const { host, port, agent, abandonedMs = 30_000 } = options;
-  const own = withoutOwn(forwardedHeaders(request));
+  const { host, port, agent, abandonedMs = 30_000, onFailure } = options;
+  const own = forwardedHeaders(request, OWN_HEADER);
   if (caller.upgrade !== null) delete own['content-length'];
   nameCaller(request, own);
   const headers = spelledAsSent(request, Object.assign(own, options.headers, framing));
-  const passed = httpRequest({ host, port, agent, method: request.method, path: request.url, headers });
+  const { method, url: path } = request;
+  const passed = httpRequest({ host, port, agent, method, path, headers, maxHeaderSize: MAX_HEAD_BYTES });
   let isAnswered = false;
   const stopListening = onEnd(caller, () => {
     if (isAnswered || !request.complete) return void passed.destroy();
     const timer = clock.setTimeout(() => passed.destroy(), abandonedMs);
     passed.once('close', () => clock.clearTimeout(timer));
   });
-  passed.on('close', stopListening);
-  passed.on('error', () => {
-    if (isAnswered || stream.writableEnded) return;
+  const fail = (cause: Error): void => {
+    if (stream.writableEnded || hasLeft(caller)) return;
+    onFailure?.(cause, request);
+    if (isAnswered) return breakOff(caller);
     // The rest of the body is dropped, so that the caller gets to read the answer.
     request.unpipe().resume();
     answer(caller, 502, ANSWERS.unknown);
-  });
+  };
+  passed.on('close', stopListening);
+  // A server may answer, and close without reading the body. An answer that is incomplete has an error of its own.
+  passed.on('error', (cause) => isAnswered || fail(cause));
   passed.on('response', (received) => {
     isAnswered = true;
-    received.on('error', () => stream.writableEnded || breakOff(caller));
-    if (!hasLeft(caller) && !stream.writableEnded) return relay(received, caller);
-    // The end of the response tells the worker that the server is done with the shard.
-    stream.end();
-    passed.destroy();
+    received.on('error', fail);
+    if (hasLeft(caller) || stream.writableEnded) {
+      // The end of the response tells the worker that the server is done with the shard.
+      stream.end();
+      return void passed.destroy();
+    }
+    try {
+      relayAnswer(received, caller, OWN_HEADER);
+    } catch (cause) {
+      fail(cause as Error);
+    }
   });
+  relayInterim(passed, caller, OWN_HEADER);
   return passed;
-}
-
-function relay(received: IncomingMessage, caller: Caller): void {
-  const { statusCode = 502, statusMessage, headers } = received;
-  try {
-    caller.writeHead(statusCode, lengthLast(withoutOwn(endToEnd(headers))), statusMessage);
-  } catch {
-    // Node refuses to send some status lines that it has accepted.
-    return breakOff(caller);
-  }
-  received.pipe(caller.stream);
-}
-
-function withoutOwn(headers: OutgoingHttpHeaders): OutgoingHttpHeaders {
-  for (const name in headers) if (OWN_HEADER.test(name)) Reflect.deleteProperty(headers, name);
-  return headers;
 }

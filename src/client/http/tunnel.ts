@@ -13,7 +13,8 @@ export interface Upgraded {
 }
 
 /** Passes the answer to an upgrade on to its caller, and then all bytes in both directions. `closeForRestart` ends that. */
-export function tunnel(caller: Caller, { answer, socket: server, head }: Upgraded, clock: Clock): void {
+export function tunnel(caller: Caller, upgraded: Upgraded, clock: Clock, dropped?: RegExp): void {
+  const { answer, socket: server, head } = upgraded;
   const { request, upgrade } = caller;
   if (upgrade === null || upgrade.socket.destroyed) {
     server.destroy();
@@ -21,7 +22,11 @@ export function tunnel(caller: Caller, { answer, socket: server, head }: Upgrade
   }
   const { socket } = upgrade;
   const frames = new FrameEnds();
-  const headers = { ...endToEnd(answer.headers), connection: 'upgrade', upgrade: answer.headers.upgrade };
+  const headers = {
+    ...endToEnd(answer.rawHeaders, dropped),
+    Connection: 'Upgrade',
+    Upgrade: answer.headers.upgrade,
+  };
   caller.writeHead(101, headers, answer.statusMessage);
   if (head.length > 0) server.unshift(head);
   if (upgrade.head.length > 0) socket.unshift(upgrade.head);

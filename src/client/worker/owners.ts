@@ -1,4 +1,5 @@
 import { EvenkeelError } from '../../errors.ts';
+import { Bag } from '../../platform/bag.ts';
 import { createSystemRandom } from '../../platform/random.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import { MAX_TRUSTED } from '../http/hop-keys.ts';
@@ -50,7 +51,11 @@ export class Owners {
   #sending = 0;
   /** For the key of each worker that has been heard from, the resources that it shares with this one. */
   readonly #known = new Map<string, readonly string[]>();
-  readonly #deliveries = new Map<Delivery<unknown>, { readonly resource: string; readonly target: Target }>();
+  readonly #deliveries = new Bag<{
+    readonly delivery: Delivery<unknown>;
+    readonly resource: string;
+    readonly target: Target;
+  }>();
   /** The parsed address of each owner. The key is an object that the routes replace when the owner registers again. */
   readonly #origins = new WeakMap<Target['addresses'], Origin>();
 
@@ -123,11 +128,11 @@ export class Owners {
 
   /** Runs a delivery, and tells it if its target loses the shard meanwhile. */
   async deliver<T>(resource: string, target: Target, delivery: Delivery<T>): Promise<T> {
-    this.#deliveries.set(delivery, { resource, target });
+    const forget = this.#deliveries.add({ delivery, resource, target });
     try {
       return await delivery.run();
     } finally {
-      this.#deliveries.delete(delivery);
+      forget();
     }
   }
 
@@ -141,7 +146,7 @@ export class Owners {
       resources: this.resources,
       onChange: () => {
         for (const listener of listeners) listener();
-        for (const [delivery, { resource, target }] of this.#deliveries)
+        for (const { delivery, resource, target } of this.#deliveries)
           if (watch.routes.isSuperseded(resource, target))
             delivery.superseded({ isOwnerUp: watch.routes.isUp(target) });
       },

@@ -1,4 +1,5 @@
 import { setMaxListeners } from 'node:events';
+import { Bag } from '../../platform/bag.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { isError } from '../../platform/thrown.ts';
@@ -99,7 +100,7 @@ export class Ownership<Name extends string, State> implements RequestScope {
   readonly #hurry: ResettableTimer;
   /** Requests that wait for the end of `activating`. */
   readonly #waiting: (() => void)[] = [];
-  readonly #onAbort = new Set<() => void>();
+  readonly #onAbort = new Bag<() => void>();
   readonly #tickets: ShardTickets;
   #queues: KeyQueues | null = null;
   #keyScope: KeyScope | null = null;
@@ -280,9 +281,9 @@ export class Ownership<Name extends string, State> implements RequestScope {
 
   hold(onAbort?: () => void): () => void {
     this.#requests++;
-    if (onAbort) this.#onAbort.add(onAbort);
+    const forget = onAbort && this.#onAbort.add(onAbort);
     return () => {
-      if (onAbort) this.#onAbort.delete(onAbort);
+      forget?.();
       this.#requests--;
       this.#saveIfDrained();
     };

@@ -177,10 +177,8 @@ describe("the caller's address", () => {
       host: 'shop.example',
       connection: 'keep-alive',
       'content-length': '0',
-      forwarded: `for=192.0.2.1, for=${CALLER};host="shop.example";proto=http`,
+      forwarded: 'for=192.0.2.1',
       'x-forwarded-for': CALLER,
-      'x-forwarded-proto': 'http',
-      via: '1.1 evenkeel',
     });
   });
 });
