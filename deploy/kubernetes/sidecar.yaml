@@ -24,7 +24,8 @@ spec:
     spec:
       serviceAccountName: visits
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 50
+      # A stop needs 40 s at most, besides --stop-wait and --linger.
+      terminationGracePeriodSeconds: 110
       securityContext:
         runAsNonRoot: true
         # On OpenShift, leave these two ids out.
@@ -47,10 +48,12 @@ spec:
           restartPolicy: Always
           env:
             - { name: PORT, value: '8000' }
+            - { name: EVENKEEL_SIDECAR, value: 'http://127.0.0.1:8080' }
           resources:
             requests: { cpu: 250m, memory: 256Mi }
             limits: { memory: 1Gi }
           # The sidecar cannot end a program that hangs. Only a command in the pod reaches 127.0.0.1, so use one of your image.
+          # This probe also ends a program whose threads are all busy for a minute.
           livenessProbe:
             exec: { command: [curl, -fsS, 'http://127.0.0.1:8000/evenkeel-hooks/health'] }
             timeoutSeconds: 10
@@ -63,6 +66,7 @@ spec:
           image: EVENKEEL_IMAGE
           args:
             - sidecar
+            # With IPv6 pods: [$(POD_IP)] to advertise, and [::] to listen.
             - --listen=0.0.0.0:8080
             - --advertise=$(POD_IP)
             - --probe-listen=0.0.0.0:8081
@@ -71,6 +75,10 @@ spec:
             - --shards=256
             - --key-pattern=^/visits/([^/?]+)
             - --release=$(RELEASE)
+            # Set this to the time of your longest answer.
+            - --stop-wait=60s
+            # The Service still sends requests for a few seconds after SIGTERM.
+            - --linger=4s
           env:
             - name: EVENKEEL_ID
               valueFrom: { fieldRef: { fieldPath: metadata.name } }

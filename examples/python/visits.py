@@ -27,7 +27,7 @@ def visit(shard, epoch, key):
 class Handler(BaseHTTPRequestHandler):
     def do_GET(self):
         if self.path == "/evenkeel-hooks/health":
-            self.answer(200, json.dumps({"pid": os.getpid(), "started": STARTED}))
+            self.answer(200, json.dumps({"contract": 2, "pid": os.getpid(), "started": STARTED}))
         elif "Evenkeel-Key" in self.headers:
             count = counts[int(self.headers["Evenkeel-Shard"])].get(self.headers["Evenkeel-Key"], 0)
             self.answer(200, f"{count} so far\n")

@@ -4,6 +4,12 @@ import { unescape } from 'node:querystring';
 /** The program listens only here, so that nobody else reaches its hooks. */
 export const PROGRAM_HOST = '127.0.0.1';
 
+/** The program states this number in its answer to `health`. Under the first contract, `close` could save. */
+export const CONTRACT = 2;
+
+/** The variable that tells a program the address of its sidecar. */
+export const SIDECAR_VARIABLE = 'EVENKEEL_SIDECAR';
+
 const HOOKS = 'evenkeel-hooks';
 export const HOOK_PATHS = { open: `/${HOOKS}/open`, close: `/${HOOKS}/close`, health: `/${HOOKS}/health` };
 
@@ -11,7 +17,6 @@ export const HEADERS = {
   key: 'evenkeel-key',
   shard: 'evenkeel-shard',
   epoch: 'evenkeel-epoch',
-  save: 'evenkeel-save',
   load: 'evenkeel-load',
 } as const;
 
@@ -40,6 +45,8 @@ export function mayNameHook(url: string): boolean {
 export interface Answer {
   readonly status: number;
   readonly text: string;
+  /** The header `Server`. */
+  readonly server?: string | undefined;
 }
 
 const MOST_ERROR_CHARACTERS = 1_000;
@@ -48,6 +55,7 @@ export interface Health {
   /** Tells the process from any other, also from an earlier one with the same process id. */
   readonly process: string;
   readonly pid: string;
+  readonly contract: unknown;
   /** What the program lacks, such as its database. */
   readonly error: string | null;
 }
@@ -55,7 +63,7 @@ export interface Health {
 /** Returns `null` unless the answer is that of the hook `health`. A status such as 503 counts as an error of the program. */
 export function readHealth({ status, text }: Answer): Health | null {
   try {
-    const { pid, started, error } = JSON.parse(text) as Record<string, unknown>;
+    const { pid, started, error, contract } = JSON.parse(text) as Record<string, unknown>;
     const isNamed = [pid, started].every((value) => ['number', 'string'].includes(typeof value));
     if (!isNamed) return null;
     const problem = typeof error === 'string' ? error : JSON.stringify(error);
@@ -63,6 +71,7 @@ export function readHealth({ status, text }: Answer): Health | null {
     return {
       process: JSON.stringify([pid, started]),
       pid: JSON.stringify(pid),
+      contract,
       error: error ? problem.slice(0, MOST_ERROR_CHARACTERS) : unnamed,
     };
   } catch {

@@ -23,6 +23,8 @@ const WATCHDOG_MS = 2_000;
 const TERMINATE_MS = 3_000;
 
 export interface Family {
+  /** The id of the command's own process. */
+  readonly pid: number;
   /** Resolves with a description of the end of the command's own process. */
   readonly ended: Promise<string>;
   /** Asks the program to exit, and waits for that a while. What is left ends with this process. */
@@ -68,6 +70,7 @@ export async function startFamily(
   });
   const unwatched = once(watchdog, 'exit').then(() => 'the watchdog of the program has ended');
   return {
+    pid,
     ended: Promise.race([ended, unwatched]),
     async terminate() {
       signal(-pid, 'SIGTERM');

@@ -1,13 +1,5 @@
-// The server for callers and other sidecars. The worker routes its requests, and those that stay here go to the program.
-import {
-  createServer,
-  type Agent,
-  type IncomingMessage,
-  type OutgoingHttpHeaders,
-  type Server,
-  type ServerResponse,
-} from 'node:http';
-import { createServer as createTlsServer } from 'node:https';
+// Takes the requests of callers and other sidecars. The worker routes them, and those that stay here go to the program.
+import type { Agent, IncomingMessage, OutgoingHttpHeaders, Server, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import {
   proxyRequest,
@@ -17,15 +9,16 @@ import {
   type ServedShard,
   type Worker,
 } from '../client/index.ts';
+import { printable, quote } from '../platform/text/printable.ts';
 import { unawaited } from '../platform/unawaited.ts';
+import type { Certificates } from './certificates.ts';
 import { HEADERS, mayNameHook, PATH_HEADERS, PROGRAM_HOST } from './contract.ts';
+import { awaitsCaller, createFrontServer, toOriginForm } from './front-server.ts';
 import type { SidecarOptions } from './options.ts';
 import type { Program } from './program.ts';
+import { keyReader, type KeyReader } from './request-key.ts';
+import { isLastOnConnection } from './reuse.ts';
 import type { Opening } from './shard-hooks.ts';
-import type { Certificates } from './certificates.ts';
-
-/** Node's default would close a connection that a load balancer keeps for a minute, and race with its next request. */
-const KEEP_ALIVE_MS = 75_000;
 
 const REFUSALS = {
   hook: [403, 'refused', 'the hooks of the program are not for callers'],
@@ -41,6 +34,7 @@ export class Front {
   readonly #worker: Worker<string, Opening>;
   readonly #program: Program;
   readonly #options: SidecarOptions;
+  readonly #keyOf: KeyReader;
   readonly #routing: { readonly timeoutMs: number | undefined; readonly agent: Agent | undefined };
 
   constructor(
@@ -53,29 +47,19 @@ export class Front {
     this.#worker = worker;
     this.#program = program;
     this.#options = options;
+    this.#keyOf = keyReader(options.key);
     this.#routing = { timeoutMs: waitMs, agent: certificates?.agent };
-    // Any other upgrade, such as one to HTTP/2, would let a caller send requests that the sidecar does not see.
-    const settings = { keepAliveTimeout: KEEP_ALIVE_MS, shouldUpgradeCallback: isWebSocket };
-    this.server = certificates?.keep(createTlsServer(settings)) ?? createServer(settings);
+    this.server = createFrontServer(certificates);
     this.server.on('request', (request, response) => this.#passRequest(request, response));
     this.server.on('upgrade', (request, socket, head) =>
       unawaited(this.#routeUpgrade(request, socket, head)),
     );
-    // Upgrades are routed by `handleUpgrade`, whose hand-over waits for the program's handshake.
-    const key = (request: IncomingMessage): RequestKey => (isUpgrade(request) ? null : this.#keyOf(request));
+    const key = (request: IncomingMessage): RequestKey => {
+      toOriginForm(request);
+      // Upgrades are routed by `handleUpgrade`, whose hand-over waits for the program's handshake.
+      return isUpgrade(request) ? null : this.#keyOf(request);
+    };
     worker.serve(this.server, { resource, key, ordered, ...this.#routing });
-  }
-
-  /** Returns `null` if the request has no key, and `undefined` if its key is not valid percent-encoding. */
-  #keyOf(request: IncomingMessage): string | null | undefined {
-    const { key } = this.#options;
-    if (typeof key === 'string')
-      return Buffer.from(String(request.headers[key] ?? ''), 'latin1').toString() || null;
-    try {
-      return decodeURIComponent(key.exec(request.url!)?.[1] ?? '') || null;
-    } catch {
-      return undefined;
-    }
   }
 
   #passRequest(request: IncomingMessage, response: ServerResponse): void {
@@ -89,9 +73,10 @@ export class Front {
     const key = this.#keyOf(request);
     if (key === undefined) return refuse('badKey');
     const shard = key === null ? null : this.#worker.shardFor(request);
-    const { 'content-length': length = '0', 'transfer-encoding': coding } = request.headers;
-    const mustClose = this.#program.leavesBodies && (length !== '0' || coding !== undefined);
+    const mustClose = isLastOnConnection(this.#program.reuse, request);
     this.#program.pass({
+      caller: response,
+      awaitsCaller: () => awaitsCaller(response),
       refuse: () => refuse('notBegun'),
       send: (agent) => {
         if (response.destroyed || shard?.signal.aborted === true) return (refuse('notBegun'), null);
@@ -107,10 +92,13 @@ export class Front {
     const pass = (shard: Shard | null): Promise<void> =>
       new Promise((resolve) =>
         this.#program.pass({
+          caller: socket,
           refuse: () => resolve(refuse(503)),
           send: (agent) => {
             if (!socket.writable || shard?.signal.aborted === true) return (resolve(), null);
-            return proxyUpgrade(request, socket, head, this.#proxying(agent, shard)).on('close', resolve);
+            return proxyUpgrade(request, socket, head, this.#proxying(agent, shard))
+              .on('upgrade', (_answer, tunnel) => this.#program.watchTunnel(tunnel))
+              .on('close', resolve);
           },
         }),
       );
@@ -132,17 +120,20 @@ export class Front {
       headers[HEADERS.epoch] = shard.epoch;
     }
     const { port } = this.#program;
-    return { host: PROGRAM_HOST, port, agent, headers, abandonedMs: this.#options.limits.requestMs };
+    const abandonedMs = this.#options.limits.requestMs;
+    return { host: PROGRAM_HOST, port, agent, headers, abandonedMs, onFailure: this.#noteFailure };
   }
+
+  /** The query is left out, since it may hold a secret. */
+  readonly #noteFailure = ({ message }: Error, { method, url = '' }: IncomingMessage): void => {
+    const asked = `${method} ${quote(url.split('?', 1)[0]!)}`;
+    this.#options.note(printable(`the program has given no complete answer to ${asked}: ${message}`));
+  };
 
   #addLoad(key: string, { headers }: IncomingMessage): void {
     const stated = Number(headers[HEADERS.load] ?? 1);
     this.#worker.addLoad(this.#options.resource, key, Number.isFinite(stated) && stated >= 0 ? stated : 1);
   }
-}
-
-function isWebSocket({ headers }: IncomingMessage): boolean {
-  return headers.upgrade?.toLowerCase() === 'websocket';
 }
 
 /** Node sets this field on the requests of the event `upgrade`. */

@@ -1,17 +1,17 @@
-// Tells a hung program from a busy one. A server with one thread answers nothing while it works on a slow call. So a program
-// hangs only if it has answered nothing for the longest limit of its open calls, and for `hangMs` more.
-// Halfway through `hangMs`, the open requests are cut off. That frees a thread which only waits for a slow caller.
-import type { ClientRequest } from 'node:http';
+// Tells a hung program from a busy one. A server whose threads are all taken answers no further call. So a program hangs only
+// if it has sent no byte for the longest limit of its open calls, and for `hangMs` more.
+import type { EventEmitter } from 'node:events';
+import { Bag } from '../platform/bag.ts';
 
-interface Open {
+export interface Open {
   readonly limitMs: number;
-  /** Whether the call is a caller's request. A hook is never cut off, since the next one must not overlap it. */
-  readonly mayBeCut: boolean;
+  /** Called halfway through `hangMs`. It cuts a request off that waits for its caller, which frees that request's thread. */
+  readonly cutIfStalled?: (() => void) | undefined;
 }
 
 export class HangWatch {
   readonly #hangMs: number;
-  readonly #open = new Map<ClientRequest, Open>();
+  readonly #open = new Bag<Open>();
   #silentMs = 0;
   /** The longest limit of the calls that were open during this silence. */
   #allowedMs = 0;
@@ -25,10 +25,17 @@ export class HangWatch {
     return this.#silentMs;
   }
 
-  add(request: ClientRequest, open: Open): ClientRequest {
-    this.#open.set(request, open);
-    return request.on('response', this.#heard).on('close', () => void this.#open.delete(request));
+  /** Counts a request, or the socket of a tunnel, as an open call until it closes. */
+  add<Call extends EventEmitter>(call: Call, open: Open): Call {
+    call.on('close', this.#open.add(open));
+    return call;
   }
+
+  /** Notes a sign of life. */
+  readonly heard = (): void => {
+    this.#silentMs = this.#allowedMs = 0;
+    this.#hasCut = false;
+  };
 
   /**
    * Lets time pass, and returns whether the program hangs. The caller counts its timer's ticks and does not read a clock, so
@@ -37,17 +44,12 @@ export class HangWatch {
   advance(ms: number): boolean {
     if (this.#open.size === 0) return false;
     this.#silentMs += ms;
-    for (const { limitMs } of this.#open.values()) this.#allowedMs = Math.max(this.#allowedMs, limitMs);
+    for (const { limitMs } of this.#open) this.#allowedMs = Math.max(this.#allowedMs, limitMs);
     const overMs = this.#silentMs - this.#allowedMs;
     if (overMs > this.#hangMs / 2 && !this.#hasCut) {
       this.#hasCut = true;
-      for (const [request, { mayBeCut }] of this.#open) if (mayBeCut) request.destroy();
+      for (const { cutIfStalled } of this.#open) cutIfStalled?.();
     }
     return overMs > this.#hangMs;
   }
-
-  readonly #heard = (): void => {
-    this.#silentMs = this.#allowedMs = 0;
-    this.#hasCut = false;
-  };
 }

@@ -37,7 +37,7 @@ export async function answerOf(sent: ClientRequest): Promise<Answer> {
   let text = '';
   for await (const more of received.setEncoding('utf8')) text = `${text}${more}`.slice(0, MOST_CHARACTERS);
   await closed;
-  return { status: received.statusCode ?? 0, text };
+  return { status: received.statusCode ?? 0, text, server: received.headers['server']?.toString() };
 }
 
 /** Describes a hook's answer for a message. */

@@ -1,4 +1,4 @@
-import type { WorkerOptions } from '../client/index.ts';
+import type { ExitOptions, WorkerOptions } from '../client/index.ts';
 import type { Clock } from '../platform/clock.ts';
 
 /** The time limits of the program, ms. */
@@ -35,11 +35,13 @@ export interface SidecarOptions {
   readonly advertise: string | undefined;
   readonly probeListen: string | undefined;
   readonly tlsDir: string | undefined;
-  /** A pattern whose first group is the key in a URL, or the name of the header that has the key. */
+  /** A pattern whose group is the key in a URL, or the name of the header that has the key. */
   readonly key: RegExp | string;
   readonly ordered: boolean;
   /** How long a request may wait for its owner, ms. */
   readonly waitMs: number | undefined;
+  /** What `exitOnSignal` gets unchanged. */
+  readonly exit: Pick<ExitOptions, 'lingerMs' | 'drainMs'>;
   /** The program and its arguments. It is empty if somebody else starts the program. */
   readonly command: readonly string[];
   /** The program's port, or 0 for any free one. */

@@ -1,10 +1,12 @@
 import type { Agent, ClientRequest, OutgoingHttpHeaders } from 'node:http';
+import type { Writable } from 'node:stream';
 import { EvenkeelError } from '../errors.ts';
 import type { Clock } from '../platform/clock.ts';
 import { fieldOf } from '../platform/thrown.ts';
 import { unawaited } from '../platform/unawaited.ts';
 import { Connections, type Call } from './connections.ts';
 import { readHealth, type Answer, type Health } from './contract.ts';
+import type { Reuse } from './reuse.ts';
 import { HangWatch } from './hang-watch.ts';
 import { answerOf, describeAnswer, hookRequest } from './hook-call.ts';
 import type { Limits } from './options.ts';
@@ -12,12 +14,18 @@ import type { Greeting } from './start-check.ts';
 
 const TICK_MS = 250;
 const TICKS_PER_CHECK = 4;
+const STALLED = 'its caller was slow, and the program has answered nothing meanwhile (--request-timeout)';
+
+interface Passing extends Call {
+  /** It closes when the caller leaves. */
+  readonly caller: Writable;
+  readonly awaitsCaller?: () => boolean;
+}
 
 /** The process that has passed the check at the start. All calls go through here, and reach no other process. */
 export class Program {
   readonly port: number;
-  /** Whether the server would take the unread body of a request for the next request. */
-  readonly leavesBodies: boolean;
+  readonly reuse: Reuse;
   /** Resolves with the cause once this process can serve no more: it has ended, was replaced, or hangs. */
   readonly lost: Promise<Error>;
   readonly lose: (cause: Error) => void;
@@ -30,14 +38,23 @@ export class Program {
   #isChecking = false;
   #isWatched = true;
 
-  constructor(port: number, { health, leavesBodies }: Greeting, clock: Clock, limits: Limits) {
+  /** @param child - the process id of the command, if the sidecar has started one */
+  constructor(
+    port: number,
+    { health, reuse }: Greeting,
+    child: number | undefined,
+    clock: Clock,
+    limits: Limits,
+  ) {
     this.port = port;
-    this.leavesBodies = leavesBodies;
+    this.reuse = reuse;
     ({ promise: this.lost, resolve: this.lose } = Promise.withResolvers<Error>());
     this.#clock = clock;
     this.#limits = limits;
-    this.#connections = new Connections(port, clock, (agent) => this.#verify(agent));
     this.#watch = new HangWatch(limits.hangMs);
+    const verify = (agent: Agent): Promise<void> => this.#verify(agent);
+    const isChild = health.pid === JSON.stringify(child);
+    this.#connections = new Connections({ port, clock, verify, onLife: this.#watch.heard, reuse, isChild });
     this.#first = health;
     this.#error = health.error;
     this.#tick(1);
@@ -49,25 +66,36 @@ export class Program {
   }
 
   /** Passes a caller's request on once a connection is free. */
-  pass({ send, refuse }: Call): void {
-    const open = { limitMs: this.#limits.requestMs, mayBeCut: true };
+  pass({ send, refuse, caller, awaitsCaller }: Passing): void {
     const watched = (agent: Agent): ClientRequest | null => {
       const request = send(agent);
-      return request && this.#watch.add(request, open);
+      if (request === null) return null;
+      const cutIfStalled = (): void => {
+        if (awaitsCaller?.() === true) request.destroy(new Error(STALLED));
+      };
+      return this.#watch.add(request, { limitMs: this.#limits.requestMs, cutIfStalled });
     };
-    this.#connections.add({ send: watched, refuse });
+    const call = { send: watched, refuse };
+    if (!this.#connections.add(call)) return;
+    // A busy program may free no connection for a long time, and the callers who give up must not pile up meanwhile.
+    caller.once('close', () => this.#connections.withdraw(call) && refuse(new Error('the caller has left')));
   }
 
-  /** @param headers - called when the hook is sent, which may be later */
-  call(hook: 'open' | 'close', headers: () => OutgoingHttpHeaders): Promise<Answer> {
+  /** Counts a tunnel like a request, since it may take one of the program's threads. */
+  watchTunnel(socket: Writable): void {
+    this.#watch.add(socket, { limitMs: this.#limits.requestMs });
+  }
+
+  call(hook: 'open' | 'close', headers: OutgoingHttpHeaders): Promise<Answer> {
     const limitMs = hook === 'open' ? this.#limits.openMs : this.#limits.closeMs;
+    const all = this.reuse === 'never' ? { ...headers, connection: 'close' } : headers;
     return new Promise((resolve, refuse) => {
       const send = (agent: Agent): ClientRequest => {
-        const request = hookRequest(hook, { port: this.port, agent }, headers()).end();
+        const request = hookRequest(hook, { port: this.port, agent }, all).end();
         resolve(answerOf(request));
-        return this.#watch.add(request, { limitMs, mayBeCut: false });
+        return this.#watch.add(request, { limitMs });
       };
-      this.#connections.add({ send, refuse, isHook: true });
+      this.#connections.add({ send, refuse });
     });
   }
 
@@ -89,13 +117,11 @@ export class Program {
 
   async #verify(agent: Agent): Promise<void> {
     const request = hookRequest('health', { port: this.port, agent }).end();
-    const answer = await answerOf(this.#watch.add(request, { limitMs: 0, mayBeCut: false })).catch(
-      (error) => {
-        if (fieldOf(error, 'code') === 'ECONNREFUSED')
-          this.lose(new Error('the program has stopped listening'));
-        throw error;
-      },
-    );
+    const answer = await answerOf(this.#watch.add(request, { limitMs: 0 })).catch((error) => {
+      if (fieldOf(error, 'code') === 'ECONNREFUSED')
+        this.lose(new Error('the program has stopped listening'));
+      throw error;
+    });
     const health = readHealth(answer);
     this.#error = health === null ? describeAnswer('health', answer) : health.error;
     if (health === null) throw new Error(this.#error!);

@@ -1,5 +1,5 @@
 import type { OutgoingHttpHeaders } from 'node:http';
-import type { ActiveShard, OwnedShard } from '../client/index.ts';
+import type { OwnedShard } from '../client/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import { HEADERS } from './contract.ts';
 import { describeAnswer } from './hook-call.ts';
@@ -33,7 +33,7 @@ export class ShardHooks {
   /** Closes the first shards, which an earlier sidecar may have left open. That also shows that the program has the hook. */
   async closeLeftovers(shards: number): Promise<void> {
     for (let shard = 0; shard < shards; shard++) {
-      const answer = await this.#program.call('close', () => headersOf({ shard, epoch: 0 }, false));
+      const answer = await this.#program.call('close', headersOf({ shard, epoch: 0 }));
       if (answer.status < 300) continue;
       const wanted = 'it must succeed also for a shard that is not open';
       const message = `${describeAnswer('close', answer)}, but ${wanted}. ${NEEDS_HOOKS}`;
@@ -44,26 +44,19 @@ export class ShardHooks {
   open({ shard, epoch, signal }: Pick<OwnedShard, 'shard' | 'epoch' | 'signal'>): Promise<Opening> {
     return this.#inTurn(shard, async () => {
       const earlier = this.#open.get(shard);
-      if (earlier !== undefined) await this.#close(earlier, () => false);
+      if (earlier !== undefined) await this.#close(earlier);
       signal.throwIfAborted();
       const opening = { shard, epoch };
       this.#open.set(shard, opening);
-      await this.#orDrop(
-        opening,
-        this.#call('open', () => headersOf(opening)),
-      );
+      await this.#orDrop(opening, this.#call('open', opening));
       this.#hasOpened = true;
       return opening;
     });
   }
 
-  close({ state, signal }: Pick<ActiveShard<string, Opening>, 'state' | 'signal'>): Promise<void> {
-    return this.#inTurn(state.shard, async () => {
-      if (this.#open.get(state.shard) === state)
-        await this.#orDrop(
-          state,
-          this.#close(state, () => !signal.aborted),
-        );
+  close(opening: Opening): Promise<void> {
+    return this.#inTurn(opening.shard, async () => {
+      if (this.#open.get(opening.shard) === opening) await this.#orDrop(opening, this.#close(opening));
     });
   }
 
@@ -78,18 +71,18 @@ export class ShardHooks {
     try {
       await call;
     } catch (error) {
-      await this.#close(opening, () => false).catch(() => {});
+      await this.#close(opening).catch(() => {});
       throw error;
     }
   }
 
-  async #close(opening: Opening, maySave: () => boolean): Promise<void> {
-    await this.#call('close', () => headersOf(opening, maySave()));
+  async #close(opening: Opening): Promise<void> {
+    await this.#call('close', opening);
     this.#open.delete(opening.shard);
   }
 
-  async #call(hook: 'open' | 'close', headers: () => OutgoingHttpHeaders): Promise<void> {
-    const answer = await this.#program.call(hook, headers);
+  async #call(hook: 'open' | 'close', opening: Opening): Promise<void> {
+    const answer = await this.#program.call(hook, headersOf(opening));
     if (answer.status < 300) return;
     const problem = describeAnswer(hook, answer);
     // No call can test this hook before the sidecar owns a shard.
@@ -100,10 +93,6 @@ export class ShardHooks {
   }
 }
 
-function headersOf({ shard, epoch }: Opening, maySave?: boolean): OutgoingHttpHeaders {
-  return {
-    [HEADERS.shard]: shard,
-    [HEADERS.epoch]: epoch,
-    ...(maySave !== undefined && { [HEADERS.save]: maySave ? 'yes' : 'no' }),
-  };
+function headersOf({ shard, epoch }: Opening): OutgoingHttpHeaders {
+  return { [HEADERS.shard]: shard, [HEADERS.epoch]: epoch };
 }

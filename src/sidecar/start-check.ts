@@ -4,14 +4,18 @@ import { EvenkeelError } from '../errors.ts';
 import type { Clock } from '../platform/clock.ts';
 import { tryListening } from '../platform/net/free-port.ts';
 import { sleep, within } from '../platform/waits.ts';
-import { Connection } from './connections.ts';
-import { HOOK_PATHS, PROGRAM_HOST, readHealth, type Answer, type Health } from './contract.ts';
+import { Connection } from './connection.ts';
+import { CONTRACT, HOOK_PATHS, PROGRAM_HOST, readHealth, type Answer, type Health } from './contract.ts';
+import { findReuse, type Reuse } from './reuse.ts';
 import { answerOf, describeAnswer, hookRequest } from './hook-call.ts';
 
 const ONE_PROCESS =
   'One process must get all hooks and requests: use threads, as in gunicorn --workers 1 --threads 8, and run more sidecars';
 export const NEEDS_HOOKS =
   'Without its three hooks, a program would keep stale state (docs/guides/sidecar.md)';
+const NEEDS_CONTRACT =
+  `but it must state "contract": ${CONTRACT}. Under that contract, the hook close only frees a shard, and gets no header ` +
+  'Evenkeel-Save. Make sure that the program stores each change before it answers, and then add that key (docs/guides/sidecar.md)';
 
 const RETRY_MS = 50;
 /** Several connections at once reach several processes, if there are any. Those start one after the other, hence the rounds. */
@@ -20,7 +24,7 @@ const SURVEY = { rounds: 4, connections: 4, pauseMs: 100 };
 /** What the program has shown of itself. */
 export interface Greeting {
   readonly health: Health;
-  readonly leavesBodies: boolean;
+  readonly reuse: Reuse;
 }
 
 /** @throws {EvenkeelError} `deadline_exceeded` or `invalid_argument` */
@@ -42,12 +46,13 @@ export async function greet(port: number, clock: Clock, startMs: number): Promis
   }
   const health = readHealth(answer);
   if (health === null) {
-    const wanted = 'it must answer 200 with JSON such as {"pid": 7, "started": 1767225600.25}';
+    const wanted = `it must answer 200 with JSON such as {"contract": ${CONTRACT}, "pid": 7, "started": 1767225600.25}`;
     throw invalid(`${describeAnswer('health', answer)}, but ${wanted}. ${NEEDS_HOOKS}`);
   }
+  if (health.contract !== CONTRACT) throw invalid(`${describeAnswer('health', answer)}, ${NEEDS_CONTRACT}`);
   await refuseExposed(port);
   await inTime(refuseSeveral(port, clock, health));
-  return { health, leavesBodies: await inTime(leavesBodies(port)) };
+  return { health, reuse: await inTime(findReuse(port, clock, answer)) };
 }
 
 async function askHealth(port: number, onConnect = (): unknown => null): Promise<Answer | null> {
@@ -80,23 +85,6 @@ async function refuseSeveral(port: number, clock: Clock, first: Health): Promise
           `"started" changes in the answers to GET ${HOOK_PATHS.health}: read the time once, at the start`,
         );
     }
-  }
-}
-
-/**
- * Whether the server takes a body that its route has not read for the next request, as Python's `http.server` does. A caller
- * could then write a hook into a body.
- */
-async function leavesBodies(port: number): Promise<boolean> {
-  const to = { port, agent: new Connection(port) };
-  const body = 'this line tests whether the server skips an unread body\r\n\r\n';
-  try {
-    await answerOf(hookRequest('health', to, { 'content-length': body.length }).end(body));
-    return readHealth(await answerOf(hookRequest('health', to).end())) === null;
-  } catch {
-    return true;
-  } finally {
-    to.agent.destroy();
   }
 }
 

@@ -57,7 +57,7 @@ async function worker(id: string, endpoints: string, server: HttpServer): Promis
 
 /** The program behind a sidecar. It echoes as the owner does. */
 function serveAsProgram(): void {
-  const health = JSON.stringify({ pid: process.pid, started: Date.now() });
+  const health = JSON.stringify({ contract: 2, pid: process.pid, started: Date.now() });
   createServer((request, response) => {
     if (request.url === '/evenkeel-hooks/health') return void response.end(health);
     text(request).then(

@@ -13,6 +13,7 @@ import type { CliEnvironment } from '../framework/environment.ts';
 import { CliExit } from '../framework/run.ts';
 
 const LIMITS_GROUP = 'Time limits:';
+const DRAIN_MS = 15_000;
 
 interface Flags {
   readonly id: string;
@@ -40,6 +41,8 @@ interface Flags {
   readonly waitTimeout?: number;
   readonly moveWait?: number;
   readonly stopWait?: number;
+  readonly linger?: number;
+  readonly drainTimeout?: number;
 }
 
 /** The flag, the description and the bounds in seconds of each time limit. */
@@ -47,8 +50,13 @@ const LIMITS = [
   ['start-timeout', 'how long the program may take to answer its first health check (60s)', 0, 3_600],
   ['open-timeout', 'how long the hook open may take (60s)', 0, 3_600],
   ['close-timeout', 'how long the hook close may take (5s)', 0, 60],
-  ['request-timeout', 'how long a request may keep the program from answering any other (30s)', 0, 3_600],
-  ['hang-timeout', 'how long the program may answer nothing beyond those limits (5s)', 3, 3_600],
+  [
+    'request-timeout',
+    'how long the program may send nothing while a request or a socket is open (30s)',
+    0,
+    3_600,
+  ],
+  ['hang-timeout', 'how long the program may send nothing beyond those limits (5s)', 3, 3_600],
   ['hand-over-timeout', 'how long a hand-over waits for the requests of a shard (5s)', 0, 60],
   ['wait-timeout', 'how long a request waits for the owner of its key (18s)', 0, 3_600],
   [
@@ -58,6 +66,13 @@ const LIMITS = [
     3_600,
   ],
   ['stop-wait', 'how long a stop waits for running requests, while the shards are served (0s)', 0, 3_600],
+  ['linger', 'how long a stop still takes requests after its hand-over (500ms)', 0, 3_600],
+  [
+    'drain-timeout',
+    'how long a stop then waits for the answers that it passes on (15s, and never less than a hand-over)',
+    DRAIN_MS / 1_000,
+    3_600,
+  ],
 ] as const;
 
 export function defineSidecar(command: CliCommand, environment: CliEnvironment): void {
@@ -76,7 +91,7 @@ export function defineSidecar(command: CliCommand, environment: CliEnvironment):
     .requiredOption('--shards <n>', 'its number of shards', parsePositive)
     .option(
       '--key-pattern <regexp>',
-      "the key is this pattern's first group in the path and query",
+      "the key is this pattern's one group in the path and query",
       parsePattern,
     )
     .addOption(
@@ -147,6 +162,10 @@ async function optionsOf(
     key,
     ordered: flags.ordered ?? false,
     waitMs: flags.waitTimeout,
+    exit: {
+      lingerMs: flags.linger,
+      drainMs: Math.max(flags.drainTimeout ?? DRAIN_MS, flags.handOverTimeout ?? 0),
+    },
     command: words,
     programPort,
     limits: {
@@ -179,8 +198,13 @@ function parsePattern(text: string): RegExp {
     throw new InvalidArgumentError(`${describeThrown(error)}.`);
   }
   // With an empty alternative the pattern matches any text, and the match has an entry for each group.
-  if (new RegExp(`${text}|`).exec('')!.length > 1) return pattern;
-  throw new InvalidArgumentError("It needs a group around the key, as in '^/visits/([^/?]+)'.");
+  const groups = new RegExp(`${text}|`).exec('')!.length - 1;
+  if (groups === 1) return pattern;
+  throw new InvalidArgumentError(
+    groups === 0
+      ? "It needs a group around the key, as in '^/visits/([^/?]+)'."
+      : `It has ${groups} groups, and only the key may be one. Begin the others with '(?:', as in '^/(?:v1|v2)/visits/([^/?]+)'.`,
+  );
 }
 
 function parseHeaderName(text: string): string {

@@ -219,7 +219,7 @@ it('a program that the sidecar has not started keeps no shard, and gets no early
   // A heartbeat is at most a second old, and its lease lasts three.
   expect(performance.now() - killedAtMs, 'the wait for the lease').toBeGreaterThan(2_000);
   const ofShard = answers.at(-1)!.hooks.filter((hook) => / 0\b/.test(hook));
-  expect(ofShard.slice(0, 3)).toEqual(['close 0 no', 'open 0', 'close 0 no']);
+  expect(ofShard.slice(0, 3)).toEqual(['close 0', 'open 0', 'close 0']);
 
   program.kill('SIGKILL');
   await until('its end', async () => program.signalCode);

@@ -29,6 +29,7 @@ interface Seen {
   readonly hooks: string[];
   readonly open: string[];
   readonly isOpen: boolean;
+  readonly sidecar: string;
   readonly headers: Record<string, string>;
 }
 
@@ -49,6 +50,8 @@ describe('before it joins, a sidecar refuses', () => {
 
   it.each([
     ['a pattern without a group', ['--key-pattern=^/visits/', ...STARTED], {}, 'It needs a group'],
+    ['a pattern with two groups', ['--key-pattern=^/(v1|v2)/(?<key>.+)', ...STARTED], {}, 'It has 2 groups'],
+    ['a program of the first contract', STARTED, { LACKS: 'contract' }, 'it must state "contract": 2'],
     ['a broken pattern', ['--key-pattern=(', ...STARTED], {}, 'Unterminated group'],
     ['a missing command', ['--', 'no-such-program'], {}, 'cannot run "no-such-program"'],
     ['no program', [], {}, 'give the program after --'],
@@ -86,7 +89,7 @@ it('passes each request to the owner of its key, and lets no caller reach a hook
     sidecars.join('w2', STARTED),
   ]);
   await sidecars.balancedOver('w1', 'w2');
-  const forged = { 'evenkeel-key': 'x', Evenkeel_Shard: '7', 'Evenkeel.Epoch': '9', 'evenkeel-save': 'yes' };
+  const forged = { 'evenkeel-key': 'x', Evenkeel_Shard: '7', 'Evenkeel.Epoch': '9', 'evenkeel-load': '1' };
 
   const pids = new Set<number>();
   for (const key of ['ann', 'bob', 'evenkeel', 'Z%C3%BCrich', 'a%40b', 'c', 'd', 'e']) {
@@ -158,6 +161,7 @@ it('takes the key from a header, and ends at the first shard if the program lack
   const port = Number((await sound.line(/^ready/)).split(':')[1]);
   const { headers } = await ask(port, '/', { 'x-cart': Buffer.from('Zürich').toString('latin1') });
   expect(headers['evenkeel-key']).toBe('Z%C3%BCrich');
+  expect((await ask(port, '/', { 'x-cart': 'Zürich' })).headers['evenkeel-key']).toBe('Z%C3%BCrich');
   expect((await lacking.exited).code).toBe(1);
   expect(lacking.stderr).toContain('error: POST /evenkeel-hooks/open has answered 404');
 });
@@ -187,12 +191,28 @@ it('calls no other hook while the program warms up', async () => {
   expect((await ask(w1.port, '/visits/ann')).isOpen).toBe(true);
 });
 
-it('saves its shards although a failed background task closes the connection of a request', async () => {
+it('stops cleanly although the hook close does not answer, and does not speak of lost state', async () => {
   const sidecars = await Sidecars.start();
-  const w1 = await sidecars.join('w1', STARTED);
+  const w1 = await sidecars.join('w1', ['--close-timeout=1s', ...STARTED]);
   await sidecars.balancedOver('w1');
-  await ask(w1.port, '/visits/ann/task');
+  await ask(w1.port, '/visits/ann', { 'x-health': 'never closing' });
   expect(await w1.process.kill('SIGTERM')).toEqual({ code: 0, signal: null });
+  expect(w1.process.stderr.match(/leaves although the hook close has failed/g)).toHaveLength(SHARDS);
+  expect(w1.process.stderr).not.toContain('lost');
+});
+
+it('takes requests for the time of --linger after its hand-over', async () => {
+  const sidecars = await Sidecars.start();
+  const [w1] = await Promise.all([
+    sidecars.join('w1', ['--linger=1h', ...STARTED]),
+    sidecars.join('w2', STARTED),
+  ]);
+  await sidecars.balancedOver('w1', 'w2');
+  w1.process.child.kill('SIGTERM');
+  await sidecars.balancedOver('w2');
+  await sleep(1_500);
+  expect((await ask(w1.port, '/visits/ann')).isOpen).toBe(true);
+  expect((await ask(w1.port, '/')).sidecar).toBe(`http://127.0.0.1:${w1.port}`);
 });
 
 it('serves the next request of a connection after an early answer to an upload', async () => {
@@ -265,7 +285,7 @@ it('refuses gunicorn with four processes, and runs it with one', async (context)
   const sidecars = await Sidecars.start();
   const { directory } = sidecars.cluster;
   const app = `import json, os, time\nSTARTED = time.time()\ndef app(environ, start):\n    start("200 OK", [])
-    return [json.dumps({"pid": os.getpid(), "started": STARTED, "key": environ.get("HTTP_EVENKEEL_KEY")}).encode()]\n`;
+    return [json.dumps({"contract": 2, "pid": os.getpid(), "started": STARTED, "key": environ.get("HTTP_EVENKEEL_KEY")}).encode()]\n`;
   writeFileSync(join(directory, 'app.py'), app);
   const [port] = await freePorts(1);
   const gunicorn = (...flags: string[]) => [

@@ -12,7 +12,7 @@ function setUp() {
   const hooks = new ShardHooks({
     lose: (cause) => lost.push(cause),
     call(hook, headers) {
-      calls.push([hook, ...Object.values(headers())].join(' '));
+      calls.push([hook, ...Object.values(headers)].join(' '));
       return new Promise((resolve) => waiting.push((status) => resolve({ status, text: '' })));
     },
   });
@@ -31,23 +31,10 @@ it('a late open is closed before the next one, and its own close then does nothi
   const { hooks, calls, answer } = setUp();
   const late = hooks.open({ shard: 3, epoch: 1, signal });
   const next = hooks.open({ shard: 3, epoch: 2, signal });
-  const closed = late.then((state) => hooks.close({ state, signal }));
+  const closed = late.then((state) => hooks.close(state));
   await answer(200, 200, 200);
   await Promise.all([next, closed]);
-  expect(calls).toEqual(['open 3 1', 'close 3 1 no', 'open 3 2']);
-});
-
-it.each([
-  ['yes', signal],
-  ['no', AbortSignal.abort()],
-])('close says %s to a save, by whether the shard is still safe', async (word, saving) => {
-  const { hooks, calls, answer } = setUp();
-  const done = hooks
-    .open({ shard: 0, epoch: 4, signal })
-    .then((state) => hooks.close({ state, signal: saving }));
-  await answer(200, 204);
-  await done;
-  expect(calls).toEqual(['open 0 4', `close 0 4 ${word}`]);
+  expect(calls).toEqual(['open 3 1', 'close 3 1', 'open 3 2']);
 });
 
 it('a shard stays closed to a new owner until the program has forgotten the failed one', async () => {
@@ -55,6 +42,6 @@ it('a shard stays closed to a new owner until the program has forgotten the fail
   const outcomes = Promise.allSettled([1, 2, 3].map((epoch) => hooks.open({ shard: 0, epoch, signal })));
   await answer(500, 500, 500, 200, 200);
   expect((await outcomes).map(({ status }) => status)).toEqual(['rejected', 'rejected', 'fulfilled']);
-  expect(calls).toEqual(['open 0 1', 'close 0 1 no', 'close 0 1 no', 'close 0 1 no', 'open 0 3']);
+  expect(calls).toEqual(['open 0 1', 'close 0 1', 'close 0 1', 'close 0 1', 'open 0 3']);
   expect(lost).toEqual([]);
 });
