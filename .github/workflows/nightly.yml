@@ -27,7 +27,7 @@ jobs:
           node-version: 26
           cache: npm
       # The nightly suite fails without these programs. The runner's image has the others, such as Chrome and jq.
-      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends tmux zsh fish nginx prometheus python3-websockets postgresql pgbouncer redis-server
+      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends tmux zsh fish nginx haproxy gunicorn uvicorn prometheus python3-websockets postgresql pgbouncer redis-server
       - run: npm ci
       - run: npm run test:nightly -- ${{ matrix.part }}
       - uses: actions/upload-artifact@v7
