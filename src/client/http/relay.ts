@@ -61,7 +61,11 @@ export function relayAnswer(answer: IncomingMessage, caller: Caller, dropped?: R
 export function relayBody(from: IncomingMessage, to: Writable): void {
   if (to.writableEnded) return;
   // Most bodies have arrived whole, and a pipe costs more than all else that is done with them.
-  if (from.complete) return void to.end(from.read() ?? undefined);
-  sendHeadIfBodyIsLate(from, to);
-  from.pipe(to);
+  if (from.complete) {
+    for (let chunk; (chunk = from.read()) !== null;) to.write(chunk);
+    to.end();
+  } else {
+    sendHeadIfBodyIsLate(from, to);
+    from.pipe(to);
+  }
 }
