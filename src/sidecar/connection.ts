@@ -13,7 +13,7 @@ export class Connection extends Agent {
   readonly #onLife: () => void;
   #socket: ProgramSocket | null = null;
 
-  /** @param onLife - called when the program has sent bytes, or has taken bytes that had backed up */
+  /** @param onLife - called when the program has sent bytes */
   constructor(port: number, onLife = (): void => {}) {
     super({ keepAlive: true, maxSockets: 1 });
     this.#port = port;
@@ -37,7 +37,7 @@ export class Connection extends Agent {
   ): Socket | undefined {
     if (this.#socket === null) {
       this.#socket = new ProgramSocket().setNoDelay().connect(this.#port, PROGRAM_HOST);
-      return this.#socket.on('data', this.#onLife).on('drain', this.#onLife);
+      return this.#socket.on('data', this.#onLife);
     }
     fail?.(new Error('the program has closed the connection'), undefined as never);
     return undefined;

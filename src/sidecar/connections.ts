@@ -25,7 +25,7 @@ interface Options {
   readonly verify: (agent: Agent) => Promise<void>;
   readonly onLife: () => void;
   readonly reuse: Reuse;
-  /** Whether the process that answers is the sidecar's own child. No other one can take its place unnoticed. */
+  /** Whether the process that answers is the sidecar's own child. Its end ends the sidecar, so no other process takes its place. */
   readonly isChild: boolean;
 }
 
