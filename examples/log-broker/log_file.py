@@ -1,5 +1,5 @@
 """The log of one shard on disk. Each line has a checksum and a record, and the number of a line is its offset."""
-import bisect, fcntl, json, os, zlib
+import bisect, fcntl, json, os, sys, zlib
 from array import array
 
 # The agent's limits on keys and values keep a record below this, even if JSON escapes every byte.
@@ -58,6 +58,8 @@ class LogFile:
             # A crash tears only the last write, which nobody has counted. Records after the damage may be acknowledged.
             if any(map(is_intact, lines)):
                 raise OSError(f"{self.file.name} is damaged at byte {self.size}")
+            if (torn := reader.tell() - self.size) > 0:
+                print(f"{self.file.name} ends in {torn} torn bytes, which are cut off", file=sys.stderr)
         # This drops a torn write. It also syncs the records that a killed process has left only in the kernel's cache.
         self.truncate(self.end)
         directory = os.open(self.directory, os.O_RDONLY)

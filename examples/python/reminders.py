@@ -3,7 +3,7 @@
 POST /users/ann/remind/bob/60 puts a reminder into bob's inbox in 60 s, and GET /users/bob counts his reminders.
 """
 import json, os, sqlite3, threading, time, uuid
-from contextlib import closing
+from contextlib import closing, contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import quote, unquote, urlsplit
 from urllib.request import Request, urlopen
@@ -17,6 +17,14 @@ def query(sql, *values):
         return db.execute(sql, values).fetchall()
 
 
+@contextmanager
+def logged():
+    try:
+        yield
+    except Exception as error:
+        print(f"a timer has failed, and is tried again: {error}", flush=True)
+
+
 def call(key, path):
     url = f"{os.environ['EVENKEEL_SIDECAR']}/users/{quote(key, safe='')}/{path}"
     with urlopen(Request(url, method="POST"), timeout=30) as answer:
@@ -25,13 +33,13 @@ def call(key, path):
 
 def run_timers(shard, is_closed):
     while not is_closed.wait(1):
-        try:
-            # The order is random, so that a timer that keeps failing does not block the others.
-            for id, friend in query("SELECT id, friend FROM timers WHERE shard = ? AND due <= ? ORDER BY random()", shard, time.time()):
-                call(friend, f"inbox/{id}")
-                query("DELETE FROM timers WHERE id = ?", id)
-        except Exception as error:
-            print(f"a timer of shard {shard} has failed, and is tried again: {error}", flush=True)
+        with logged():  # prints an error, and goes on
+            for id, friend in query("SELECT id, friend FROM timers WHERE shard = ? AND due <= ?", shard, time.time()):
+                if is_closed.is_set():
+                    return
+                with logged():
+                    call(friend, f"inbox/{id}")
+                    query("DELETE FROM timers WHERE id = ?", id)
 
 
 class Handler(BaseHTTPRequestHandler):
