@@ -22,7 +22,7 @@ import {
   type Caller,
 } from './caller.ts';
 import { forwardedHeaders, nameCaller, spelledAsSent } from './headers.ts';
-import { MAX_HEAD_BYTES, relayAnswer, relayBody, relayInterim } from './relay.ts';
+import { MAX_HEAD_BYTES, relayAnswer, relayBody } from './relay.ts';
 import { tunnel } from './tunnel.ts';
 
 /** Servers that follow CGI take `Evenkeel_Key` for `Evenkeel-Key`, so any separator counts. */
@@ -123,6 +123,5 @@ function pass(caller: Caller, options: ProxyOptions, framing: OutgoingHttpHeader
       fail(cause as Error);
     }
   });
-  relayInterim(passed, caller, OWN_HEADER);
   return passed;
 }

@@ -1,11 +1,5 @@
 // What a hop and a proxy do alike with the messages that they pass on.
-import {
-  maxHeaderSize,
-  ServerResponse,
-  type ClientRequest,
-  type IncomingMessage,
-  type InformationEvent,
-} from 'node:http';
+import { maxHeaderSize, type IncomingMessage } from 'node:http';
 import type { Writable } from 'node:stream';
 import { createSystemClock } from '../../platform/clock.ts';
 import type { Caller } from './caller.ts';
@@ -29,25 +23,10 @@ export function sendHeadIfBodyIsLate(from: IncomingMessage, to: Writable): void 
 }
 
 /**
- * Passes the interim answers to a request on, such as 103 Early Hints.
+ * Passes an answer on to its caller. Interim answers are not passed on, since Python's clients and older releases of nginx
+ * take 103 Early Hints for the final one.
  *
  * @param dropped Matches the names of further headers to leave out.
- */
-export function relayInterim(sent: ClientRequest, { request, stream }: Caller, dropped?: RegExp): void {
-  sent.on('information', ({ statusCode, rawHeaders }: InformationEvent) => {
-    // The caller has had its 100 Continue, and HTTP/1.0 has no interim answers.
-    if (statusCode === 100 || request.httpVersion === '1.0' || !(stream instanceof ServerResponse)) return;
-    try {
-      stream.writeInformation(statusCode, endToEnd(rawHeaders, dropped));
-    } catch {
-      // An interim answer is only a hint, so one that Node refuses to send costs no request.
-    }
-  });
-}
-
-/**
- * Passes an answer on to its caller.
- *
  * @throws if Node refuses to send a status line or a header that it has accepted
  */
 export function relayAnswer(answer: IncomingMessage, caller: Caller, dropped?: RegExp): void {
