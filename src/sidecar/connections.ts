@@ -9,6 +9,8 @@ import type { Reuse } from './reuse.ts';
 
 /** Servers close an idle connection after two seconds or more. A request that met that close would fail. */
 const IDLE_MS = 1_500;
+/** How many connections are checked at once for a server that needs a new one for each request. */
+const MOST_GROWING = 128;
 
 /** A request that waits for a connection. */
 export interface Call {
@@ -34,7 +36,8 @@ export class Connections {
   /** The connection that was freed last is last. */
   readonly #free: Connection[] = [];
   readonly #waiting = new Set<Call>();
-  #isGrowing = false;
+  /** How many new connections are being checked. */
+  #growing = 0;
 
   constructor(options: Options) {
     this.#options = options;
@@ -43,10 +46,9 @@ export class Connections {
   /** Sends the call, now or later, and returns whether it waits. */
   add(call: Call): boolean {
     const { port, onLife, reuse, isChild } = this.#options;
-    // A check before each request would cost the program more than most requests do.
-    if (reuse === 'never' && isChild) return (call.send(new Connection(port, onLife)), false);
     this.#waiting.add(call);
-    const connection = this.#takeFree();
+    // A check before each request would cost the program more than most requests do.
+    const connection = reuse === 'never' && isChild ? new Connection(port, onLife) : this.#takeFree();
     if (connection === undefined) unawaited(this.#grow());
     else this.#use(connection);
     return connection === undefined;
@@ -73,11 +75,12 @@ export class Connections {
     return connection;
   }
 
-  /** Makes one connection at a time, since small servers drop what does not fit their short queue. */
   async #grow(): Promise<void> {
-    if (this.#isGrowing) return;
-    this.#isGrowing = true;
-    const { port, onLife } = this.#options;
+    const { port, onLife, reuse } = this.#options;
+    // Small servers drop what does not fit their short queue, so they get one new connection at a time.
+    const most = reuse === 'never' ? Math.min(Math.max(1, this.#waiting.size), MOST_GROWING) : 1;
+    if (this.#growing >= most) return;
+    this.#growing++;
     do {
       const connection = new Connection(port, onLife);
       try {
@@ -89,21 +92,22 @@ export class Connections {
         const [first] = this.#waiting;
         if (first !== undefined && this.#waiting.delete(first)) first.refuse(error as Error);
       }
-    } while (this.#waiting.size > 0);
-    this.#isGrowing = false;
+    } while (this.#waiting.size >= this.#growing);
+    this.#growing--;
   }
 
   #use(connection: Connection): void {
+    const { reuse } = this.#options;
     for (const call of this.#waiting) {
       this.#waiting.delete(call);
-      const isOneRead = this.#options.reuse === 'after one read' ? connection.watchSending() : null;
+      const isOneRead = reuse === 'after one read' ? connection.watchSending() : null;
       const request = call.send(connection);
       if (request === null) continue;
-      let hasFailed = false;
-      request.on('response', ({ statusCode = 0 }) => (hasFailed = statusCode >= 500));
+      let isSpent = reuse === 'never';
       // After an error, some servers close the connection without a word, and the next call would meet that close.
+      request.on('response', ({ statusCode = 0 }) => (isSpent ||= statusCode >= 500));
       const afterwards = (): void =>
-        hasFailed || isOneRead?.() === false ? connection.destroy() : this.#release(connection);
+        isSpent || isOneRead?.() === false ? connection.destroy() : this.#release(connection);
       // The agent takes its socket back just after this event.
       return void request.on('close', () => queueMicrotask(afterwards));
     }

@@ -97,7 +97,7 @@ export class Front {
           send: (agent) => {
             if (!socket.writable || shard?.signal.aborted === true) return (resolve(), null);
             return proxyUpgrade(request, socket, head, this.#proxying(agent, shard))
-              .on('upgrade', (_answer, tunnel) => this.#program.watchTunnel(tunnel))
+              .on('upgrade', () => this.#program.noteTunnel())
               .on('close', resolve);
           },
         }),

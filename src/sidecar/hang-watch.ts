@@ -1,6 +1,5 @@
 // Tells a hung program from a busy one. A server whose threads are all taken answers no further call. So a program hangs only
 // if it has sent no byte for the longest limit of its open calls, and for `hangMs` more.
-import type { EventEmitter } from 'node:events';
 import { Bag } from '../platform/bag.ts';
 
 export interface Open {
@@ -25,10 +24,9 @@ export class HangWatch {
     return this.#silentMs;
   }
 
-  /** Counts a request, or the socket of a tunnel, as an open call until it closes. */
-  add<Call extends EventEmitter>(call: Call, open: Open): Call {
-    call.on('close', this.#open.add(open));
-    return call;
+  /** Counts a call as open until the returned function is called. */
+  add(open: Open): () => void {
+    return this.#open.add(open);
   }
 
   /** Notes a sign of life. */

@@ -7,7 +7,7 @@ import { unawaited } from '../platform/unawaited.ts';
 import { Connections, type Call } from './connections.ts';
 import { readHealth, type Answer, type Health } from './contract.ts';
 import type { Reuse } from './reuse.ts';
-import { HangWatch } from './hang-watch.ts';
+import { HangWatch, type Open } from './hang-watch.ts';
 import { answerOf, describeAnswer, hookRequest } from './hook-call.ts';
 import type { Limits } from './options.ts';
 import type { Greeting } from './start-check.ts';
@@ -15,6 +15,7 @@ import type { Greeting } from './start-check.ts';
 const TICK_MS = 250;
 const TICKS_PER_CHECK = 4;
 const STALLED = 'its caller was slow, and the program has answered nothing meanwhile (--request-timeout)';
+const BUSY = 'the program still sends data, but begins no new answer, so all its threads are busy or stuck';
 
 interface Passing extends Call {
   /** It closes when the caller leaves. */
@@ -37,6 +38,9 @@ export class Program {
   #error: string | null;
   #isChecking = false;
   #isWatched = true;
+  /** The time since the program has last begun an answer, ms. */
+  #unansweredMs = 0;
+  #endTunnelWatch: (() => void) | null = null;
 
   /** @param child - the process id of the command, if the sidecar has started one */
   constructor(
@@ -60,8 +64,11 @@ export class Program {
     this.#tick(1);
   }
 
-  /** Throws what the last answer of the hook `health` says is wrong. */
+  /** Throws what the last answer of the hook `health` says is wrong, or that the program takes no new calls. */
   check(): void {
+    const { openMs, requestMs, hangMs } = this.#limits;
+    if (this.#unansweredMs > Math.max(openMs, requestMs) + hangMs)
+      throw new EvenkeelError('unavailable', BUSY);
     if (this.#error !== null) throw new EvenkeelError('unavailable', this.#error);
   }
 
@@ -73,7 +80,7 @@ export class Program {
       const cutIfStalled = (): void => {
         if (awaitsCaller?.() === true) request.destroy(new Error(STALLED));
       };
-      return this.#watch.add(request, { limitMs: this.#limits.requestMs, cutIfStalled });
+      return this.#watched(request, { limitMs: this.#limits.requestMs, cutIfStalled });
     };
     const call = { send: watched, refuse };
     if (!this.#connections.add(call)) return;
@@ -81,19 +88,19 @@ export class Program {
     caller.once('close', () => this.#connections.withdraw(call) && refuse(new Error('the caller has left')));
   }
 
-  /** Counts a tunnel like a request, since it may take one of the program's threads. */
-  watchTunnel(socket: Writable): void {
-    this.#watch.add(socket, { limitMs: this.#limits.requestMs });
+  /** A tunnel may have taken the program's last thread, so it counts like a request until a later `health` is answered. */
+  noteTunnel(): void {
+    this.#endTunnelWatch?.();
+    this.#endTunnelWatch = this.#watch.add({ limitMs: this.#limits.requestMs });
   }
 
   call(hook: 'open' | 'close', headers: OutgoingHttpHeaders): Promise<Answer> {
     const limitMs = hook === 'open' ? this.#limits.openMs : this.#limits.closeMs;
-    const all = this.reuse === 'never' ? { ...headers, connection: 'close' } : headers;
     return new Promise((resolve, refuse) => {
       const send = (agent: Agent): ClientRequest => {
-        const request = hookRequest(hook, { port: this.port, agent }, all).end();
+        const request = hookRequest(hook, { port: this.port, agent }, headers).end();
         resolve(answerOf(request));
-        return this.#watch.add(request, { limitMs });
+        return this.#watched(request, { limitMs });
       };
       this.#connections.add({ send, refuse });
     });
@@ -103,9 +110,16 @@ export class Program {
     this.#isWatched = false;
   }
 
+  #watched(request: ClientRequest, open: Open): ClientRequest {
+    return request.on('response', this.#noteAnswer).on('close', this.#watch.add(open));
+  }
+
+  readonly #noteAnswer = (): void => void (this.#unansweredMs = 0);
+
   #tick(count: number): void {
     if (!this.#isWatched) return;
     this.#clock.setTimeout(() => this.#tick(count + 1), TICK_MS);
+    this.#unansweredMs += TICK_MS;
     if (this.#watch.advance(TICK_MS))
       this.lose(
         new Error(`the program has answered nothing for ${Math.round(this.#watch.silentMs / 1_000)} s`),
@@ -116,12 +130,14 @@ export class Program {
   }
 
   async #verify(agent: Agent): Promise<void> {
+    const endTunnelWatch = this.#endTunnelWatch;
     const request = hookRequest('health', { port: this.port, agent }).end();
-    const answer = await answerOf(this.#watch.add(request, { limitMs: 0 })).catch((error) => {
+    const answer = await answerOf(this.#watched(request, { limitMs: 0 })).catch((error) => {
       if (fieldOf(error, 'code') === 'ECONNREFUSED')
         this.lose(new Error('the program has stopped listening'));
       throw error;
     });
+    endTunnelWatch?.();
     const health = readHealth(answer);
     this.#error = health === null ? describeAnswer('health', answer) : health.error;
     if (health === null) throw new Error(this.#error!);

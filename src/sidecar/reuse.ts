@@ -31,9 +31,9 @@ export async function findReuse(port: number, clock: Clock, health: Answer): Pro
   return (await answersBothAtOnce(port, clock)) ? 'always' : 'after one read';
 }
 
-/** Whether the server must be told to close the connection after this request. */
+/** Whether the server must be told to close the connection after this request. Others are not, since that can break an early answer off. */
 export function isLastOnConnection(reuse: Reuse, { headers }: IncomingMessage): boolean {
-  if (reuse !== 'without a body') return reuse === 'never';
+  if (reuse !== 'without a body') return false;
   return (headers['content-length'] ?? '0') !== '0' || headers['transfer-encoding'] !== undefined;
 }
 

@@ -50,12 +50,7 @@ const LIMITS = [
   ['start-timeout', 'how long the program may take to answer its first health check (60s)', 0, 3_600],
   ['open-timeout', 'how long the hook open may take (60s)', 0, 3_600],
   ['close-timeout', 'how long the hook close may take (5s)', 0, 60],
-  [
-    'request-timeout',
-    'how long the program may send nothing while a request or a socket is open (30s)',
-    0,
-    3_600,
-  ],
+  ['request-timeout', 'how long the program may send nothing while a request is open (30s)', 0, 3_600],
   ['hang-timeout', 'how long the program may send nothing beyond those limits (5s)', 3, 3_600],
   ['hand-over-timeout', 'how long a hand-over waits for the requests of a shard (5s)', 0, 60],
   ['wait-timeout', 'how long a request waits for the owner of its key (18s)', 0, 3_600],

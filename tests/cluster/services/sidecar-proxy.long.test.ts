@@ -69,7 +69,7 @@ async function ask(
   const path = `/visits/ann/${route}`;
   const all = Array.isArray(headers)
     ? ['Host', 'shop.example', ...headers]
-    : { host: 'shop.example', ...headers };
+    : Object.assign({ host: 'shop.example' }, headers);
   const sent = request({ host: '127.0.0.1', port, path, headers: all, maxHeaderSize: 100_000, ...options });
   const interim: unknown[] = [];
   sent
@@ -147,6 +147,7 @@ const SCENES: Record<string, Asking> = {
   'a body of a DELETE': { ...whole(100), method: 'DELETE' },
   // uvicorn closes an idle connection after 5 s.
   'a late body': { ...sized(5, { 'x-name': 'Müller' }), send: paced(5_500, 'hello') },
+  'a body in quick parts': { ...sized(3), send: paced(1, 'a', 'b', 'c') },
   'a slow body': { ...sized(4), send: paced(300, 'a', 'b', 'c', 'd') },
   'a small body that is not read': { ...whole(100), route: 'refuse' },
   'a refusal before the body': {
@@ -160,7 +161,6 @@ const SCENES: Record<string, Asking> = {
   'an answer with large headers': { route: 'large-head' },
   'a large answer': { route: 'large' },
   'an answer whose body is late': { route: 'late' },
-  'an interim answer': { route: 'hints' },
   'an answer that closes its connection': { route: 'closing' },
   'an answer that breaks off': { route: 'broken' },
   'a connection that closes without an answer': { route: 'dropped' },
@@ -190,6 +190,7 @@ it('differs from HAProxy as the guide says, and logs each 502 with its cause', a
         sent.on('continue', () => (sent.write('a'), sent.addTrailers({ 'x-sum': '1' }), sent.end())),
     });
     expect([interim, Object.keys(seen.headers)]).toEqual([[[100, undefined]], ['host', 'x-forwarded-for']]);
+    expect(await ask(port, { route: 'hints' })).toMatchObject({ status: 200, interim: [] });
     expect((await ask(port, { headers: { cookie: 'a'.repeat(70_000) } })).status).toBe(431);
     expect((await ask(port, { path: '/visits/ann/x?secret/dropped' })).status).toBe(502);
   }
@@ -225,7 +226,11 @@ it.for(Object.keys(SERVERS))("under %s, one caller's request fails no other's", 
 });
 
 it('a program whose threads all stream is not killed, and a stalled upload costs only itself', async (context) => {
-  const { both, log } = await start(context, 'gunicorn', ['--request-timeout=1s', '--hang-timeout=6s']);
+  const { sidecars, both, log } = await start(context, 'gunicorn', [
+    '--open-timeout=10s',
+    '--request-timeout=1s',
+    '--hang-timeout=6s',
+  ]);
   const { port, process } = both[0]!;
   const begin = (options: RequestOptions) => {
     const sent = request({ host: '127.0.0.1', port, agent: false, ...options }).on('error', () => {});
@@ -235,7 +240,9 @@ it('a program whose threads all stream is not killed, and a stalled upload costs
   };
   const streams = Array.from({ length: 8 }, () => begin({ path: '/events' }).end());
   const answers = await Promise.all(streams.map(async (sent) => (await once(sent, 'response'))[0].resume()));
-  await sleep(10_000);
+  await until('a word in health', async () =>
+    (await sidecars.cluster.cli('cluster', 'health')).stdout.includes('all its threads are busy'),
+  );
   expect([process.running, answers.filter(({ destroyed }) => destroyed)]).toEqual([true, []]);
   for (const sent of streams) sent.destroy();
 

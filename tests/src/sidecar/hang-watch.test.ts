@@ -7,7 +7,7 @@ function setUp() {
   const open = (limitMs: number) => {
     const call = Object.assign(new EventEmitter(), { isCut: false });
     const cutIfStalled = () => ((call.isCut = true), call.emit('close'));
-    return watch.add(call, limitMs === 0 ? { limitMs } : { limitMs, cutIfStalled });
+    return call.on('close', watch.add(limitMs === 0 ? { limitMs } : { limitMs, cutIfStalled }));
   };
   /** Returns after how many seconds the program hangs, or `null` if it has not within these. */
   const pass = (seconds: number, each = (): unknown => null) => {

@@ -38,7 +38,7 @@ const server = createServer((request, response) => {
   if (request.socket.hasFailed) return void response.writeHead(500).end();
   if (request.url.endsWith('/early')) return void response.writeHead(413, { connection: 'close' }).end();
   if (hook !== undefined) {
-    hooks.push(`${hook} ${shard}`);
+    hooks.push([hook, shard].join(' '));
     if (hook === 'close' && health === 'never closing') return;
     if (hook === 'open') open.set(shard, epoch);
     else open.delete(shard);
