@@ -4,13 +4,24 @@
 import type { Agent, ClientRequest } from 'node:http';
 import type { Clock } from '../platform/clock.ts';
 import { unawaited } from '../platform/unawaited.ts';
+import { sleep } from '../platform/waits.ts';
 import { Connection } from './connection.ts';
 import type { Reuse } from './reuse.ts';
 
 /** Servers close an idle connection after two seconds or more. A request that met that close would fail. */
 const IDLE_MS = 1_500;
-/** How many connections are checked at once for a server that needs a new one for each request. */
-const MOST_GROWING = 128;
+/**
+ * How many new connections are checked at once. Small servers drop what does not fit their short queue, so more than one goes
+ * only to those that need many.
+ */
+const MOST_GROWING: Record<Reuse, number> = {
+  always: 1,
+  'without a body': 1,
+  'after one read': 8,
+  never: 128,
+};
+/** The pause after a check whose connection the server has closed, ms. */
+const RECHECK_MS = 10;
 
 /** A request that waits for a connection. */
 export interface Call {
@@ -23,8 +34,8 @@ export interface Call {
 interface Options {
   readonly port: number;
   readonly clock: Clock;
-  /** Asks over a new connection, and rejects unless the right process answers. */
-  readonly verify: (agent: Agent) => Promise<void>;
+  /** Asks over a new connection, and returns the status of the answer. It rejects unless the right process answers. */
+  readonly verify: (agent: Agent) => Promise<number>;
   readonly onLife: () => void;
   readonly reuse: Reuse;
   /** Whether the process that answers is the sidecar's own child. Its end ends the sidecar, so no other process takes its place. */
@@ -76,17 +87,18 @@ export class Connections {
   }
 
   async #grow(): Promise<void> {
-    const { port, onLife, reuse } = this.#options;
-    // Small servers drop what does not fit their short queue, so they get one new connection at a time.
-    const most = reuse === 'never' ? Math.min(Math.max(1, this.#waiting.size), MOST_GROWING) : 1;
-    if (this.#growing >= most) return;
+    const { port, clock, onLife, reuse } = this.#options;
+    if (this.#growing >= Math.min(Math.max(1, this.#waiting.size), MOST_GROWING[reuse])) return;
     this.#growing++;
     do {
       const connection = new Connection(port, onLife);
       try {
-        await this.#options.verify(connection);
-        // A server that closes each connection gets the request over the next one.
-        this.#use(connection.isFree ? connection : new Connection(port, onLife));
+        const status = await this.#options.verify(connection);
+        if (connection.isFree) this.#use(connection);
+        // A server that closes each connection, or as Tomcat does after an error, gets the request over the next one.
+        else if (reuse === 'without a body' || status >= 500) this.#use(new Connection(port, onLife));
+        // Any other closes one when its process is leaving, so the next may reach a successor.
+        else await sleep(clock, RECHECK_MS);
       } catch (error) {
         connection.destroy();
         const [first] = this.#waiting;

@@ -56,7 +56,7 @@ export class Program {
     this.#clock = clock;
     this.#limits = limits;
     this.#watch = new HangWatch(limits.hangMs);
-    const verify = (agent: Agent): Promise<void> => this.#verify(agent);
+    const verify = (agent: Agent): Promise<number> => this.#verify(agent);
     const isChild = health.pid === JSON.stringify(child);
     this.#connections = new Connections({ port, clock, verify, onLife: this.#watch.heard, reuse, isChild });
     this.#first = health;
@@ -129,7 +129,7 @@ export class Program {
     unawaited(this.#connections.verify().finally(() => (this.#isChecking = false)));
   }
 
-  async #verify(agent: Agent): Promise<void> {
+  async #verify(agent: Agent): Promise<number> {
     const endTunnelWatch = this.#endTunnelWatch;
     const request = hookRequest('health', { port: this.port, agent }).end();
     const answer = await answerOf(this.#watched(request, { limitMs: 0 })).catch((error) => {
@@ -141,7 +141,7 @@ export class Program {
     const health = readHealth(answer);
     this.#error = health === null ? describeAnswer('health', answer) : health.error;
     if (health === null) throw new Error(this.#error!);
-    if (health.process === this.#first.process) return;
+    if (health.process === this.#first.process) return answer.status;
     const cause = new Error(
       `another process answers on the program's port (pid ${health.pid} after ${this.#first.pid}), so the program has restarted, or has several processes`,
     );

@@ -15,6 +15,7 @@ import { answerOf, hookRequest } from './hook-call.ts';
  * - `after one read`: those that the server has got in one read. While gunicorn skips the rest of a body that no route has
  *   read, it may read the next request too, which it then overlooks.
  * - `without a body`: Python's `http.server` takes an unread body for a request, so a caller could write a hook into it.
+ *   A server that closes each connection is of this kind too.
  * - `never`: uvicorn closes a connection whenever a background task of an earlier request on it fails.
  */
 export type Reuse = 'always' | 'after one read' | 'without a body' | 'never';
@@ -25,9 +26,9 @@ const BODY = 'this line tests whether the server skips an unread body\r\n\r\n';
 
 /** @param health - an answer of the hook `health` */
 export async function findReuse(port: number, clock: Clock, health: Answer): Promise<Reuse> {
+  if (!(await skipsBodies(port))) return 'without a body';
   // No call can make a background task fail, so only the name tells.
   if (/\buvicorn\b/i.test(health.server ?? '')) return 'never';
-  if (!(await skipsBodies(port))) return 'without a body';
   return (await answersBothAtOnce(port, clock)) ? 'always' : 'after one read';
 }
 
