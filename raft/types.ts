@@ -141,7 +141,9 @@ export type Message =
        */
       readonly lastIndex: number;
       readonly round: number;
-    });
+    })
+  /** The leader can commit nothing, and lets the others elect a successor if they can. It leads on until they have. */
+  | (Envelope & { readonly type: 'mayReplace' });
 
 /** What a member is in its term. */
 export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader';

@@ -224,6 +224,14 @@ export const FEATURES = {
     changes:
       '`awaitsWork` of a move, and the step `wait`. A planned move waits for the running work of its worker',
   },
+  makingWay: {
+    since: 11,
+    changes: 'the message with which a Raft leader that can commit nothing lets the others replace it',
+  },
+  idPrefixes: {
+    since: 11,
+    changes: "a token whose role names a prefix of workers' ids",
+  },
 } as const satisfies Record<string, FeatureRow>;
 
 export type Feature = keyof typeof FEATURES;

@@ -382,6 +382,8 @@ export class RaftCore {
         return follower.handleReadIndexReply(core, message);
       case 'timeoutNow':
         return election.handleTimeoutNow(core, message);
+      case 'mayReplace':
+        return election.handleMayReplace(core, message);
       case 'preVote':
       case 'preVoteReply':
         throw new RaftInvariantError(`a ${message.type} must be handled before its term is compared`);

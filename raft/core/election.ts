@@ -12,9 +12,13 @@ import type { Configuration, MemberId, Message } from '../types.ts';
 
 type Of<T extends Message['type']> = Extract<Message, { type: T }>;
 
+/** For how many election timeouts a leader's offer to be replaced holds. The leader repeats it with each timeout. */
+export const OFFER_TIMEOUTS = 3;
+
 export function tickElection(core: CoreState, elapsedMs: number): void {
   core.electionElapsedMs += elapsedMs;
   core.abstainsMs = Math.max(0, core.abstainsMs - elapsedMs);
+  core.mayReplaceMs = Math.max(0, core.mayReplaceMs - elapsedMs);
   if (core.electionElapsedMs < core.electionDeadlineMs) return;
   if (core.abstainsMs > 0) resetElectionTimer(core);
   else if (mayCampaign(core)) startPreVote(core);
@@ -41,11 +45,23 @@ function peersToAsk(core: CoreState): MemberId[] {
 
 function startPreVote(core: CoreState): void {
   becomePreCandidate(core);
+  askForPreVotes(core);
+  decide(core);
+}
+
+function askForPreVotes(core: CoreState): void {
+  core.votes.clear();
   core.votes.set(core.id, true);
   const { lastIndex, lastTerm } = core.log;
   for (const peer of peersToAsk(core))
-    core.send(peer, { type: 'preVote', lastIndex, lastTerm }, core.term + 1);
-  decide(core);
+    if (peer !== core.leaderId) core.send(peer, { type: 'preVote', lastIndex, lastTerm }, core.term + 1);
+}
+
+/** Asks for pre-votes, but follows the leader on. Nothing changes unless a quorum without that leader answers. */
+export function handleMayReplace(core: CoreState, { from }: Of<'mayReplace'>): void {
+  if (core.role !== 'follower' || core.leaderId !== from) return;
+  core.mayReplaceMs = OFFER_TIMEOUTS * core.limits.electionTimeoutMs;
+  if (mayCampaign(core)) askForPreVotes(core);
 }
 
 /** Starts a real election. The vote requests leave once the term, the vote and the log are on disk. */
@@ -80,7 +96,7 @@ function decide(core: CoreState): void {
  */
 function isSticky(core: CoreState, candidate: MemberId): boolean {
   if (core.role === 'leader') return true;
-  if (core.leaderId === null || core.leaderId === candidate) return false;
+  if (core.leaderId === null || core.leaderId === candidate || core.mayReplaceMs > 0) return false;
   return core.electionElapsedMs < core.limits.electionTimeoutMs;
 }
 
@@ -140,9 +156,13 @@ export function handlePreVoteReply(core: CoreState, message: Of<'preVoteReply'>)
     becomeFollower(core, message.term, null);
     return;
   }
-  if (core.role !== 'preCandidate' || (message.granted && message.term !== core.term + 1)) return;
+  const asksBesideLeader = core.role === 'follower' && core.mayReplaceMs > 0 && core.votes.has(core.id);
+  if (core.role !== 'preCandidate' && !asksBesideLeader) return;
+  if (message.granted && message.term !== core.term + 1) return;
   if (!core.votes.has(message.from)) core.votes.set(message.from, message.granted);
-  decide(core);
+  if (!asksBesideLeader) decide(core);
+  else if (voteResult(core.log.configuration, core.votes) === 'won' && mayCampaign(core))
+    campaign(core, false);
 }
 
 export function handleVoteReply(core: CoreState, message: Of<'voteReply'>): void {

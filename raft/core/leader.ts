@@ -1,4 +1,5 @@
 import { isVoter } from './configuration.ts';
+import { OFFER_TIMEOUTS } from './election.ts';
 import type { CoreState } from './state.ts';
 import { STILL_TIMEOUTS } from './progress.ts';
 import { isQuorum } from './quorum.ts';
@@ -28,6 +29,7 @@ export function tickLeader(core: CoreState, elapsedMs: number): void {
     core.abstainsMs = STILL_TIMEOUTS * limits.electionTimeoutMs;
     return;
   }
+  offerToMakeWay(core, elapsedMs);
   tickTransfer(core, elapsedMs);
   for (const [peer, progress] of core.progress) {
     progress.sinceAppendMs += elapsedMs;
@@ -67,6 +69,23 @@ function shouldStepAside({ id: self, log, progress, limits }: CoreState): boolea
   const isActive = (id: MemberId): boolean => progress.get(id)?.isActive(limits) === true;
   const mayStore = (id: MemberId): boolean => id === self || progress.get(id)?.isStuck(limits) === false;
   return !isQuorum(log.configuration, mayStore) && isQuorum(log.configuration, isActive);
+}
+
+/**
+ * Lets the peers replace a leader whose only quorum is stuck. It cannot know whether a silent peer is dead, or reaches the stuck
+ * ones and could form a quorum with them. So it renews the leases on, and leaves the answer to their pre-votes.
+ */
+function offerToMakeWay(core: CoreState, elapsedMs: number): void {
+  const { id: self, log, progress, limits } = core;
+  const stores = (id: MemberId): boolean =>
+    id === self || (progress.get(id)?.isActive(limits) === true && !progress.get(id)!.isStuck(limits));
+  const isStuck = log.commitIndex < log.lastIndex && !isQuorum(log.configuration, stores);
+  // With the longest log, this member would win again if their first election failed.
+  core.abstainsMs = isStuck ? OFFER_TIMEOUTS * limits.electionTimeoutMs : 0;
+  core.nextOfferMs = isStuck ? core.nextOfferMs - elapsedMs : 0;
+  if (!isStuck || core.nextOfferMs > 0) return;
+  core.nextOfferMs = limits.electionTimeoutMs;
+  for (const peer of progress.keys()) core.send(peer, { type: 'mayReplace' });
 }
 
 /**

@@ -82,7 +82,7 @@ export class Progress {
   sentCommit = 0;
   /** For how long the peer has lacked entries without getting any. */
   stillMs = 0;
-  /** How often the entry after `match` has been sent. */
+  /** How often the entry after `match` has been sent, or a snapshot has been offered without progress. */
   sends = 0;
   /** The furthest offset in the pinned snapshot that the peer has asked for. */
   #furthestChunk = 0;
@@ -119,7 +119,7 @@ export class Progress {
 
   /** Notes that the peer has asked for a chunk of a snapshot, and got it. */
   chunkSent(offset = 0): void {
-    if (offset > this.#furthestChunk) this.stillMs = 0;
+    if (offset > this.#furthestChunk) this.stillMs = this.sends = 0;
     this.#furthestChunk = Math.max(this.#furthestChunk, offset);
     this.sinceOfferMs = 0;
     this.idleMs = 0;

@@ -72,6 +72,7 @@ export function offerSnapshot(core: CoreState, peer: MemberId, progress: Progres
     return;
   }
   progress.becomeSnapshot(snapshot);
+  progress.sends += 1;
   core.send(peer, { type: 'snapshot', snapshot });
 }
 

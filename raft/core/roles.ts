@@ -44,6 +44,7 @@ function forgetLeader(core: CoreState): void {
   core.ackOwed = false;
   core.heardRound = 0;
   core.heardMatch = 0;
+  core.mayReplaceMs = 0;
 }
 
 function leaveLeadership(core: CoreState): void {

@@ -75,6 +75,10 @@ export class CoreState {
   yieldedInTerm = -1;
   /** For how much longer this member does not campaign, because it has stepped aside. It ends when another leads. */
   abstainsMs = 0;
+  /** Follower: for how much longer it helps to replace the leader that it hears, because that leader has allowed it. */
+  mayReplaceMs = 0;
+  /** Leader: the time until it tells its peers again that they may replace it. */
+  nextOfferMs = 0;
 
   /** Replies to the current campaign, by member. The first reply counts. */
   readonly votes = new Map<MemberId, boolean>();

@@ -39,6 +39,7 @@ const TYPES: readonly Message['type'][] = [
   'readIndexReply',
   'snapshot',
   'timeoutNow',
+  'mayReplace',
 ];
 const TYPE_CODES = new Map(TYPES.map((type, code) => [type, code]));
 /** How many values each type has after its code and term. */
@@ -55,6 +56,7 @@ const FIELDS: Readonly<Record<Message['type'], number>> = {
   readIndexReply: 2,
   snapshot: 5,
   timeoutNow: 2,
+  mayReplace: 0,
 };
 const MOST_FIELDS = Math.max(...Object.values(FIELDS));
 const KINDS: readonly EntryKind[] = ['noop', 'command', 'config'];
@@ -123,6 +125,9 @@ export function writeMessage(writer: MsgpackWriter, message: Message): void {
       writer.uint(message.lastIndex);
       writer.uint(message.round);
       return;
+    case 'mayReplace':
+      head(writer, message);
+      return;
   }
 }
 
@@ -188,6 +193,8 @@ function readFields(
       return { from, to, term, type, snapshot: readSnapshot(reader) };
     case 'timeoutNow':
       return { from, to, term, type, lastIndex: reader.uint(), round: reader.uint() };
+    case 'mayReplace':
+      return { from, to, term, type };
   }
 }
 

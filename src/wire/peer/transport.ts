@@ -1,3 +1,4 @@
+import { hasFeature } from '../../../placement/model/features.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type {
   Configuration,
@@ -151,6 +152,12 @@ export class PeerTransport implements Transport {
   send(messages: readonly Message[]): void {
     const byPeer = new Map<MemberId, Message[]>();
     for (const message of messages) {
+      // A member of an earlier release would close the connection at this message.
+      if (
+        message.type === 'mayReplace' &&
+        !hasFeature({ clusterVersion: this.#options.clusterVersion?.() ?? 0 }, 'makingWay')
+      )
+        continue;
       const gathered = byPeer.get(message.to);
       if (gathered === undefined) byPeer.set(message.to, [message]);
       else gathered.push(message);

@@ -334,6 +334,7 @@ export function describe(message: Message): string {
     case 'heartbeatReply':
       return `${head} round=${message.round}`;
     case 'readIndex':
+    case 'mayReplace':
       return head;
     case 'readIndexReply':
       return `${head} index=${message.index ?? 'refused'}`;

@@ -100,6 +100,7 @@ const message: fc.Arbitrary<Message> = fc.oneof(
     lastIndex: fc.maxSafeNat(),
     round: fc.maxSafeNat(),
   }),
+  fc.record({ ...envelope, type: fc.constant('mayReplace') }),
 );
 
 const text = fc.string({ maxLength: 30 });
@@ -253,7 +254,7 @@ describe('hazard 38: the codec throws protocol_error for a malformed frame with'
     ['a negative term', withMessages(0x91, 0x92, 11, 0xff)],
     ['a term that is a float', withMessages(0x91, 0x92, 11, 0xcb, 0x3f, 0xf0, 0, 0, 0, 0, 0, 0)],
     ['a term that is text', withMessages(0x91, 0x92, 11, ...id)],
-    ['a message of an unknown type', withMessages(0x91, 0x92, 12, 1)],
+    ['a message of an unknown type', withMessages(0x91, 0x92, 13, 1)],
     ['a message of too few values', withMessages(0x91, 0x92, 6, 1)],
     ['a message of too many values', withMessages(0x91, 0x93, 11, 1, 1)],
     ['a number in place of a boolean', withMessages(0x91, 0x93, 3, 1, 1)],
