@@ -8,6 +8,7 @@ import type { Handshake } from '../platform/net/net.ts';
 import { AuditLog, type AuditSink } from './audit.ts';
 import { readCredentials, type Credentials } from './credentials.ts';
 import { FailedLogins } from './failed-logins.ts';
+import { MAX_IDS, principalFor } from './id-prefix.ts';
 import type { JwtVerifier } from './jwt.ts';
 import type { AccessConfig } from './options.ts';
 import {
@@ -56,6 +57,8 @@ export class Guard {
   readonly #host: AuthorizationHost;
   readonly #failed: FailedLogins;
   readonly #quotas = new Map<string, PrincipalQuota>();
+  /** For each credential with a prefix of ids, the names of its workers that have a quota. */
+  readonly #ids = new Map<string, Set<string>>();
   readonly #open = new Map<Authorization, (lapse: EvenkeelError) => void>();
   readonly #timer: ResettableTimer;
 
@@ -120,6 +123,7 @@ export class Guard {
       principal = await this.#identify(credentials);
       const authorization = this.#grant(principal, address);
       this.#open.set(authorization, onLapse);
+      this.count('logins', principal.name.slice(0, principal.name.indexOf(':')));
       return authorization;
     } catch (error) {
       if (!(error instanceof EvenkeelError)) throw error;
@@ -130,6 +134,39 @@ export class Guard {
         principal: principal?.name ?? null,
         address,
         ...failure,
+      });
+    }
+  }
+
+  /**
+   * Exchanges the authorization of a credential with a prefix of ids for that of one id. It stays as it is if its prefix does
+   * not have that id.
+   */
+  narrow(shared: Authorization, id: string, address: string): Authorization {
+    const onLapse = this.#open.get(shared);
+    const principal = shared.principal && principalFor(shared.principal, id);
+    if (principal === null || onLapse === undefined) return shared;
+    const { name: credential } = shared.principal!;
+    const ids = this.#ids.getOrInsert(credential, new Set());
+    shared.close();
+    try {
+      if (ids.size >= MAX_IDS && !ids.has(principal.name)) {
+        this.count('limited', 'ids');
+        const message = `${credential} already serves ${MAX_IDS} ids on this node: give further workers another token`;
+        throw new EvenkeelError('overloaded', message, { limit: 'ids' });
+      }
+      const authorization = this.#grant(principal, address);
+      ids.add(principal.name);
+      this.#open.set(authorization, onLapse);
+      return authorization;
+    } catch (error) {
+      if (!(error instanceof EvenkeelError)) throw error;
+      return refusedAuthorization(this.#host, {
+        error,
+        principal: principal.name,
+        address,
+        failures: 0,
+        isAudited: false,
       });
     }
   }
@@ -165,7 +202,6 @@ export class Guard {
       this.#open.delete(authorization);
     };
     const authorization = grantedAuthorization(this.#host, { principal, address, quota, close });
-    this.count('logins', name.slice(0, name.indexOf(':')));
     return authorization;
   }
 
@@ -181,6 +217,10 @@ export class Guard {
     for (const quota of this.#quotas.values()) quota.dropSlowReaders();
     if (round % CHECKS_PER_UPKEEP !== 0) return;
     for (const [name, quota] of this.#quotas) if (quota.isIdle) this.#quotas.delete(name);
+    for (const [credential, ids] of this.#ids) {
+      for (const name of ids) if (!this.#quotas.has(name)) ids.delete(name);
+      if (ids.size === 0) this.#ids.delete(credential);
+    }
     this.#host.tokens.flush().catch((error: unknown) => {
       logger.debug({ error: String(error) }, 'could not update the tokens; the node tries again');
     });

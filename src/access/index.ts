@@ -3,6 +3,7 @@ export type { Credentials } from './credentials.ts';
 export { Guard } from './guard.ts';
 export { AUTH_MODES, OPEN_ACCESS, type AccessConfig } from './options.ts';
 export type { Authorization } from './authorization.ts';
+export { hasIdPrefix } from './id-prefix.ts';
 export { hasRole, LIMIT_SYNTAX, parseRights, type Reach } from './limited-role.ts';
 export { ANONYMOUS, type Principal, type Need } from './principal.ts';
 export { QUOTAS, type Quota, type ClientConnection } from './quota.ts';

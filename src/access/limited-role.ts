@@ -1,11 +1,11 @@
 import { parseResource } from '../command/index.ts';
 import type { PrincipalRole } from '../protocol/index.ts';
-import { grants, isRole, type LimitedRole, type Need, type Principal } from './principal.ts';
+import { grants, isPrefixRole, isRole, type LimitedRole, type Need, type Principal } from './principal.ts';
 
 const MAX_PATTERNS = 32;
 
 /** How a limit is written, for messages. */
-export const LIMIT_SYNTAX = `add @ and up to ${MAX_PATTERNS} resources or prefixes to limit it, as in operate@carts+ads-*`;
+export const LIMIT_SYNTAX = `add @ and up to ${MAX_PATTERNS} resources or prefixes to limit it, as in operate@carts+ads-*. Only with such a limit may an id end in *, as in broker:carts-*@carts`;
 
 /** What a principal may do. */
 export type Rights = Pick<Principal, 'role' | 'limited'>;
@@ -16,7 +16,8 @@ export type Reach = readonly string[] | null;
 /** Reads a role such as `operate`, or a limited one such as `broker:w1@carts+cache:ads-*`. Returns `null` for other texts. */
 export function parseRights(text: string): Rights | null {
   const [role = '', limit, ...more] = text.split('@');
-  if (!isRole(role) || more.length > 0) return null;
+  // A prefix of ids needs a limit, which confines it to workers. It could otherwise act as a broker that stores records.
+  if (!(isRole(role) || (isPrefixRole(role) && limit !== undefined)) || more.length > 0) return null;
   if (limit === undefined) return { role };
   const resources = limit.split('+').map(parsePattern);
   if (resources.length > MAX_PATTERNS || !resources.every((pattern) => pattern !== null)) return null;

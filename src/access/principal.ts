@@ -36,11 +36,17 @@ export function isRole(text: string): text is PrincipalRole {
   return rankOf(text) >= 0;
 }
 
+/** Whether the text names a prefix of brokers' ids, as `broker:carts-*` does. The prefix is never empty. */
+export function isPrefixRole(text: string): text is PrincipalRole {
+  return text.startsWith('broker:') && text.endsWith('*') && isRole(text.slice(0, -1));
+}
+
 /** Whether a principal with this role may make a request with this need. */
 export function grants(role: PrincipalRole | null, need: Need): boolean {
   if (role === null) return false;
   if (need === 'any' || need === role) return true;
   if (need === 'broker') return role.startsWith('broker:');
+  if (role.endsWith('*')) return need.startsWith(role.slice(0, -1));
   return rankOf(need) >= 0 && rankOf(role) > rankOf(need);
 }
 

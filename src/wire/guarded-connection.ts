@@ -1,5 +1,11 @@
 import type { Clock, Timer } from '../platform/clock.ts';
-import type { Credentials, Guard, Authorization, ClientConnection } from '../access/index.ts';
+import {
+  hasIdPrefix,
+  type Credentials,
+  type Guard,
+  type Authorization,
+  type ClientConnection,
+} from '../access/index.ts';
 import type { EvenkeelError } from '../errors.ts';
 import type { Connection } from '../platform/net/net.ts';
 import { unawaited } from '../platform/unawaited.ts';
@@ -15,6 +21,8 @@ type Frame = string | Uint8Array;
 export interface GuardedHandlers {
   /** Returns the token in the first message, if the protocol has a place for one. */
   tokenIn?(frame: Frame): string | null;
+  /** Returns the id of the broker for which a message says that it acts. */
+  brokerIn?(frame: Frame): string | null;
   /** Resolves once the message is answered. */
   onMessage(frame: Frame, authorization: Authorization): Promise<void>;
   /** Returns how much the node has written that the client has not read. */
@@ -123,9 +131,22 @@ export class GuardedConnection implements ClientConnection {
         this.#login({ ...this.#credentials, token: token ?? null });
       } else {
         this.#frames.shift();
+        this.#authorization = this.#narrowed(this.#authorization, frame);
         this.#deliver(frame, this.#authorization);
       }
     }
+  }
+
+  /** A credential with a prefix of ids acts for the first id that its connection names. */
+  #narrowed(shared: Authorization, frame: Frame): Authorization {
+    const mayName =
+      shared.principal !== null && hasIdPrefix(shared.principal) && frame.length <= MAX_LOGIN_BYTES;
+    const id = mayName ? (this.#handlers.brokerIn?.(frame) ?? null) : null;
+    if (id === null) return shared;
+    shared.quota.readers.delete(this);
+    const authorization = this.#guard.narrow(shared, id, this.#credentials.address);
+    authorization.quota.readers.add(this);
+    return authorization;
   }
 
   #deliver(frame: Frame, authorization: Authorization): void {

@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { mintToken, OPEN_ACCESS } from '../../../src/access/index.ts';
+import { MAX_IDS } from '../../../src/access/id-prefix.ts';
 import { REGISTRATIONS } from '../../../src/access/quota.ts';
 import { REQUEST_BURST } from '../../../src/access/throttle.ts';
 import { LAST_USE_STEP_MS } from '../../../src/access/token-keeper.ts';
@@ -97,6 +98,15 @@ function isolate(node: string, cut: boolean): void {
 }
 
 describe('a token', () => {
+  it('for a prefix serves a stated number of ids at once', async () => {
+    const { token } = await create('carts', 'broker:carts-*@carts');
+    const ask = async (n: number) =>
+      (await dial(follower, token)).ask('lastStart', { broker: `carts-${n}`, storeId: 's' });
+    const verdicts = new Set<unknown>();
+    for (let n = 0; n < MAX_IDS; n++) verdicts.add(await ask(n));
+    expect([...verdicts, await ask(MAX_IDS), await ask(0)]).toEqual(['ok', 'overloaded', 'ok']);
+  });
+
   it('loses its connections on every node within a second of its revocation', async () => {
     const { token } = await create('ann', 'view');
     const lines = [await dial('n1', token), await dial('n2', token), await dial('n3', token)];

@@ -62,8 +62,10 @@ function addCreate(token: CliCommand, environment: CliEnvironment): void {
     token
       .command('create <name>')
       .description('make a token and print it; it is shown only once')
-      .requiredOption('--role <role>', 'view, operate, admin or broker:<id>', (text) =>
-        text.replace(/^[^:@]+/, (role) => role.toLowerCase()),
+      .requiredOption(
+        '--role <role>',
+        'view, operate, admin or broker:<id>; with --resources, the id may end in *',
+        (text) => text.replace(/^[^:@]+/, (role) => role.toLowerCase()),
       )
       .addOption(resourcesOption())
       .option('--expires-in <duration>', 'its lifetime, or never (90d)', (text) =>
@@ -73,7 +75,7 @@ function addCreate(token: CliCommand, environment: CliEnvironment): void {
       .example(
         'security token create ci --role operate --expires-in 30d',
         'security token create b1 --role broker:b1 --out b1.token',
-        'security token create carts-1 --role broker:carts-1 --resources carts',
+        "security token create carts --role 'broker:carts-*' --resources carts",
       ),
     environment,
     async (

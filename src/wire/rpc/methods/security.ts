@@ -1,6 +1,15 @@
 import * as z from 'zod';
+import { versionOf } from '../../../../placement/model/features.ts';
 import { compareStrings } from '../../../../placement/model/index.ts';
-import { ANONYMOUS, AUTH_MODES, hasRole, LIMIT_SYNTAX, parseRights } from '../../../access/index.ts';
+import {
+  ANONYMOUS,
+  AUTH_MODES,
+  hasIdPrefix,
+  hasRole,
+  LIMIT_SYNTAX,
+  parseRights,
+} from '../../../access/index.ts';
+import { versionRefusal } from '../../../command/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { OPERATOR_ROLES } from '../../../protocol/index.ts';
 import { counterSchema, idSchema } from '../schemas/common.ts';
@@ -14,7 +23,7 @@ const MAX_LIFETIME_MS = 3_650 * DAY_MS;
 const id = z.string().describe('the public part of the token, after `evk_`');
 const name = idSchema.describe('the name of the token; its principal is `token:<name>`');
 const ROLE_TEXT =
-  '`view`, `operate`, `admin` or `broker:<id>`; limited to resources as in `operate@carts+ads-*`';
+  '`view`, `operate`, `admin` or `broker:<id>`; limited to resources as in `operate@carts+ads-*`, or for a prefix of ids as in `broker:carts-*@carts`';
 const role = z.string().describe(ROLE_TEXT);
 const expiresAtMs = counterSchema.nullable().describe('when it expires, ms since 1970; `null`: never');
 
@@ -63,6 +72,9 @@ const create = defineWrite({
   },
   http: { verb: 'POST', path: '/security/tokens' },
   async handler(context, params) {
+    const needed = { version: versionOf('idPrefixes'), what: 'a prefix of ids' };
+    const tooEarly = versionRefusal(needed, context.node.state.clusterVersion);
+    if (tooEarly !== null && hasIdPrefix(parseRights(params.role)!)) throw tooEarly;
     const { id: minted, token, verifier } = context.mintToken();
     const createdAtMs = Math.floor(context.clock.wallNow());
     const endMs = params.expiresInMs === null ? null : createdAtMs + params.expiresInMs;
