@@ -193,7 +193,16 @@ const OWN_FIELDS: Readonly<Record<string, readonly z.ZodObject[]>> = {
       from: z.string().nullable().describe('the old leader, if it is known'),
     }),
   ],
-  apply: resourceChanges,
+  apply: [
+    answerOf('resources.apply')
+      .partial()
+      .extend({
+        policyChanges: z
+          .array(z.object({ key: z.string(), before: z.unknown(), after: z.unknown() }))
+          .optional()
+          .describe('the keys of the policy that differ from the files'),
+      }),
+  ],
   'resource create': resourceChanges,
   'resource alter': resourceChanges,
   'resource protect': resourceChanges,

@@ -98,7 +98,7 @@ export const NOUNS: readonly Noun[] = [
   {
     name: 'apply',
     group: 'resources',
-    summary: 'create and alter streams and caches as a file describes them',
+    summary: 'create and alter resources, and set the policy, as files describe them',
     load: async () => (await import('./commands/resource/apply.ts')).defineApply,
   },
   {

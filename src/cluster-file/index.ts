@@ -5,6 +5,13 @@ export { parseEvents } from './events/parse.ts';
 export { parseClusterFile, readClusterFile } from './parse.ts';
 export { inputSchemas, rowSchema, type ValueSchemas } from './table-schema.ts';
 export { FILE_VALUES } from './schema.ts';
-export { checkListedOnce, parseResourceFile, type ListedResource } from './resource-file.ts';
+export {
+  checkListedOnce,
+  joinListed,
+  parseResourceFile,
+  type Listed,
+  type ListedResource,
+  type ListedSetting,
+} from './resource-file.ts';
 export { recoverCluster } from './recover.ts';
 export { parseStoreReport } from './store-report.ts';

@@ -27,7 +27,7 @@ it.each([
   ],
 ])('reads a list of resources in %s', (_form, text) => {
   const defaults = { kind: 'stream', durable: true, labels: {} };
-  expect(parseResourceFile(text, 'f').map(({ resource }) => resource)).toEqual(
+  expect(parseResourceFile(text, 'f').resources.map(({ resource }) => resource)).toEqual(
     ['a', 'b'].map((name) => ({ name, shards: 2, ...defaults })),
   );
 });
@@ -62,6 +62,9 @@ it.each([
 });
 
 it('keeps the keys of labels as they are typed', () => {
-  const [listed] = parseResourceFile(`${HEAD}    labels: { 1.10: a, 007: b, 0x1F: c, True: d, ~: e }`, 'f');
+  const [listed] = parseResourceFile(
+    `${HEAD}    labels: { 1.10: a, 007: b, 0x1F: c, True: d, ~: e }`,
+    'f',
+  ).resources!;
   expect(listed?.resource.labels).toEqual({ '1.10': 'a', '007': 'b', '0x1F': 'c', True: 'd', '~': 'e' });
 });

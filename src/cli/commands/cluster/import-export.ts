@@ -1,4 +1,5 @@
 import { resourceKey } from '../../../../placement/model/fields/names.ts';
+import { wantedResourceFields } from '../../../../placement/model/resource/resource.ts';
 import type { AdminClient } from '../../../client/index.ts';
 import type { Assignment, Broker, ClusterFile, Resource } from '../../../../placement/model/index.ts';
 import { type Question } from '../../framework/confirm.ts';
@@ -15,6 +16,7 @@ import type { CliCommand } from '../../framework/command.ts';
 import { writeWholeFile } from '../../../platform/disk/whole-file.ts';
 import { suggestLocal } from '../backup/sources.ts';
 import { durationText } from '../../../views/duration.ts';
+import { policyForFile } from '../resource/policy-file.ts';
 import { cutOffCautions, finalQuestions } from '../resource/questions.ts';
 
 /** The most bytes that the brackets and keys of a part take. */
@@ -29,15 +31,25 @@ const ROWS_PER_WRITE = 1_000;
 
 export function defineExport(command: CliCommand, environment: CliEnvironment): void {
   command
-    .example('export --out cluster.json')
+    .example('export --out cluster.json', 'export --for-apply --out settings.yaml')
+    .option('--for-apply', 'print only the resources and the policy, as a file for `apply`')
     .option('--out <path>', 'write to this file; an existing file stays until the new export is complete')
     .option('--local', 'take the state of the node that answers, without a quorum; that node may be behind');
   clusterCommand(
     command,
     environment,
-    async ({ client, format }, { out = '-', local = false, timeout }: ExportOptions) => {
-      const cluster = await exportCluster(client, { local, timeout }).catch(suggestLocal(local));
-      const pieces = serializeInPieces(cluster, format === 'yaml');
+    async ({ client, format }, { out = '-', local = false, timeout, forApply }: ExportOptions) => {
+      const pieces = forApply
+        ? [
+            serialize(
+              await readForApply(client, local).catch(suggestLocal(local)),
+              format === 'json' ? 'json' : 'yaml',
+            ),
+          ]
+        : serializeInPieces(
+            await exportCluster(client, { local, timeout }).catch(suggestLocal(local)),
+            format === 'yaml',
+          );
       if (out === '-') for (const piece of pieces) environment.out(piece);
       else await writeWholeFile(out, pieces);
     },
@@ -52,6 +64,18 @@ interface TimeLimit {
 interface ExportOptions extends TimeLimit {
   readonly out?: string;
   readonly local?: boolean;
+  readonly forApply?: boolean;
+}
+
+/** Returns the settings that `apply` takes, without ids, revisions or a pause. */
+async function readForApply(client: AdminClient, local: boolean): Promise<object> {
+  const how = { consistency: local ? 'local' : 'linearizable' } as const;
+  const { policy } = await client.call('placement.policy.get', how);
+  const { items } = await client.call('resource.list', how);
+  const resources = items.map((row) =>
+    Object.fromEntries(Object.entries(row).filter(([key]) => Object.hasOwn(wantedResourceFields, key))),
+  );
+  return { policy: policyForFile(policy), resources };
 }
 
 /** Returns the text of a cluster file in pieces, as JSON or YAML. */
