@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { DEFAULT_LIMITS, checkedLimits } from '../raft/index.ts';
 import { ACCESS_FLAGS, buildAccessConfig, accessFlags, type AccessConfig } from './access/index.ts';
 import { exactDuration, parseDurationMs } from './platform/text/durations.ts';
-import { isLoopback, parseAddress } from './platform/net/address.ts';
+import { isDialable, isLoopback, parseAddress, withPortOf } from './platform/net/address.ts';
 import { parseBytes } from './platform/text/byte-sizes.ts';
 import { idProblem, quote } from './command/index.ts';
 import {
@@ -30,6 +30,8 @@ export interface ServeConfig extends ListenerConfig {
   readonly members: ReadonlyMap<string, string>;
   /** The address for brokers, RPC and HTTP. */
   readonly listen: string;
+  /** The `host` or `host:port` at which clients reach this node, or `null` for none. By default it follows from `listen`. */
+  readonly advertise?: string | null;
   readonly peerListen: string;
   readonly dataDir: string;
   /** With less free space than this on its disk, a node reports trouble. */
@@ -68,6 +70,12 @@ export const SERVE_OPTIONS: readonly ServeOption[] = [
   option('cluster-id', 'id', 'the cluster it belongs to'),
   option('members', 'list', 'peer addresses of all nodes: n1=host:port,n2=host:port,...'),
   option('listen', 'host:port', 'address for brokers, RPC and HTTP', '127.0.0.1:7401'),
+  option(
+    'advertise',
+    'host[:port]|none',
+    'address that running clients learn for this node; by default that of --listen, with the host in --members for a wildcard',
+    '',
+  ),
   option('peer-listen', 'host:port', 'address for the other nodes; by default the one in --members', ''),
   option('tls-dir', 'dir', 'directory with ca.crt, tls.crt and tls.key; turns TLS on for both addresses', ''),
   option(
@@ -209,6 +217,12 @@ const serveSchema = z.object({
   clusterId: id,
   members: z.string().transform(parseMembers),
   listen: address,
+  advertise: z
+    .string()
+    .refine(
+      (text) => text === '' || isDialable(text),
+      'it must be none, or a host or host:port that others can dial',
+    ),
   peerListen: z.union([z.literal(''), address]),
   tlsDir: z.string(),
   peerTls: tlsMode,
@@ -257,7 +271,7 @@ export function readServeConfig(
   }
   const { nodeId, members, peerListen, insecure, raftHeartbeatMs, electionTimeoutMs, ...rest } = parsed.data;
   const { heartbeatMs, leaseMs, expiryMs, marginMs, loadWindowMs, diskReserve } = rest;
-  const { clusterId, listen, dataDir, initialClusterState, logLevel } = rest;
+  const { clusterId, listen, advertise, dataDir, initialClusterState, logLevel } = rest;
   const own = members.get(nodeId);
   if (own === undefined) throw invalid(`--members does not name this node, ${quote(nodeId)}`);
   const config: ServeConfig = {
@@ -267,6 +281,7 @@ export function readServeConfig(
     initialClusterState,
     logLevel,
     tls: parseTls(parsed.data),
+    ...(advertise !== '' && { advertise: advertise === 'none' ? null : advertise }),
     allowedHosts: rest.allowedHosts,
     maxConnectionsPerAddress: rest.maxConnectionsPerAddress,
     nodeId,
@@ -282,6 +297,17 @@ export function readServeConfig(
   checkRelations(config);
   if (!insecure) checkLoopback(config);
   return config;
+}
+
+/**
+ * Returns the address that clients learn for this node, or `null` if it has none.
+ * @param bound - the address of its client listener, with the port that it has got
+ */
+export function advertisedAddress({ advertise, members, nodeId }: ServeConfig, bound: string): string | null {
+  if (advertise === null) return null;
+  const peerHost = members.get(nodeId)?.replace(/:\d+$/, '') ?? bound;
+  const address = withPortOf(advertise ?? (isDialable(bound) ? bound : peerHost), bound);
+  return isDialable(address) ? address : null;
 }
 
 function parseTls({

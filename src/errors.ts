@@ -54,6 +54,9 @@ interface ErrorKind {
   exit: number;
 }
 
+/** The `reason` of an `outcome_unknown` that is due to one node's link, so that the request should go to another node. */
+export const BAD_LINK = 'bad_link';
+
 export type ErrorCode = keyof typeof ERRORS;
 
 /** Marks the errors of every copy of this library. A process has two copies if it loads both packages. */

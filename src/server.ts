@@ -12,6 +12,7 @@ import { Guard, OPEN_ACCESS, prepareAccess, type PreparedAccess } from './access
 import { Machine } from './apply/index.ts';
 import {
   askPeer,
+  ClientAddresses,
   ClientListener,
   compareClocks,
   CpuWatch,
@@ -39,7 +40,7 @@ import {
   type Surfaces,
 } from './node/index.ts';
 import { replayStorage, serveBackups } from './backup/index.ts';
-import type { ServeConfig } from './config.ts';
+import { advertisedAddress, type ServeConfig } from './config.ts';
 import { sharedSettings } from './shared-settings.ts';
 import { failoverMsAt, Control, InlinePlanner, type PlannerHost } from './control/index.ts';
 import type { EvenkeelError } from './errors.ts';
@@ -193,7 +194,7 @@ async function build(options: NodeOptions, clocks: WallClocks, stoppers: Stopper
   const peers = createPeers({ ...options, net: peerNet }, { directory, listeners, state: machine.view });
   await peers.start();
   stoppers.add(() => peers.stop());
-  const configuration = await joinGroup(options, { directory, peers, clients });
+  const { configuration, group } = await joinGroup(options, { directory, peers, clients });
 
   const raft = await startRaft(options, { directory, peers, configuration, machine });
   storage = null;
@@ -218,6 +219,7 @@ async function build(options: NodeOptions, clocks: WallClocks, stoppers: Stopper
     logger,
   });
 
+  stoppers.add(() => node.stop());
   timeApply(machine, node.activity, clock);
   serveTransfer(node, { raft, clock });
   serveSnapshot(node, raft);
@@ -270,12 +272,20 @@ async function build(options: NodeOptions, clocks: WallClocks, stoppers: Stopper
     onSync: (listener) => syncs.onSync(listener),
   };
 
+  const nodeLists = new ClientAddresses({
+    node,
+    clock,
+    group,
+    own: advertisedAddress(config, clients.address),
+  });
+  stoppers.add(() => nodeLists.stop());
+
   const { metrics, ...surfaces } = startSurfaces(
     options,
-    { node, health, storage: figures, access, listeners },
+    { node, health, storage: figures, access, listeners, nodeLists },
     stoppers,
   );
-  clients.serve(surfaces);
+  clients.serve({ ...surfaces, group });
   node.serve('node.twins', () => peers.findTwins());
   logLeadership(node, logger);
   let gaveUp: EvenkeelError | null = null;
@@ -331,11 +341,12 @@ function startSurfaces(
     readonly storage: StorageFigures;
     readonly access: PreparedAccess;
     readonly listeners: ListenerSettings;
+    readonly nodeLists: ClientAddresses;
   },
   stoppers: Stoppers,
 ): Surfaces & { readonly metrics: Metrics } {
   const { config, clock, random, logger, processMetrics = null } = options;
-  const { node, health, storage } = parts;
+  const { node, health, storage, nodeLists } = parts;
   const cpu: CpuWatch = new CpuWatch(clock, logger, (lateMs) => control.areHeartbeatsSlow(lateMs));
   cpu.start();
   stoppers.add(() => cpu.stop());
@@ -366,6 +377,7 @@ function startSurfaces(
   const { keys } = parts.listeners;
   if (keys !== null) node.serve('node.keys', async () => ({ problems: keys.problems }));
   const brokers = createBrokerSurface({
+    nodeLists,
     node,
     guard,
     clock: shared,
@@ -384,6 +396,7 @@ function startSurfaces(
     ofProcess: processMetrics,
   });
   const admin = createAdminSurface({
+    nodeLists,
     node,
     guard,
     clock: shared,
@@ -434,7 +447,7 @@ async function joinGroup(
     readonly peers: PeerTransport;
     readonly clients: ClientListener;
   },
-): Promise<Configuration> {
+): Promise<{ configuration: Configuration; group: string }> {
   const { directory, peers, clients } = parts;
   const { configuration, roster } = await findGroup({
     disk,
@@ -456,7 +469,7 @@ async function joinGroup(
     },
   });
   peers.joined(roster);
-  return configuration;
+  return { configuration, group: roster.group };
 }
 
 function startRaft(

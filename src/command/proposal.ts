@@ -11,6 +11,8 @@ export interface RequestRef {
 export interface ProposeOptions {
   /** How long the proposal may take, counted from the call, ms. */
   readonly deadlineMs: number;
+  /** How long it may wait for a leader that takes it, ms. By default it waits until its deadline. */
+  readonly leaderWaitMs?: number | undefined;
   readonly request?: RequestRef;
   /** The principal that asks, for the history. It is absent if the cluster itself decides. */
   readonly by?: string;

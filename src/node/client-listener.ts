@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import {
+  GROUP_PATH,
   JSON_SUBPROTOCOL,
   MAX_BROKER_REQUEST_BYTES,
   MAX_RPC_MESSAGE_BYTES,
@@ -13,6 +14,8 @@ import { unawaited } from '../platform/unawaited.ts';
 
 /** The handlers of a node that serves. */
 export interface Surfaces {
+  /** The id of the Raft group. A console for a cluster file has none. */
+  readonly group?: string;
   readonly broker: Pick<Route, 'onConnection'>;
   readonly rpc: Pick<Route, 'onConnection'>;
   readonly http: (request: IncomingMessage, response: ServerResponse) => void;
@@ -74,6 +77,14 @@ export class ClientListener {
           maxPayloadBytes: MAX_RPC_MESSAGE_BYTES,
           maxSilenceMs: CLIENT_SILENCE_MS,
           onConnection: admit('rpc'),
+        },
+        [GROUP_PATH]: {
+          subprotocols: [],
+          maxPayloadBytes: 1,
+          onConnection(connection) {
+            if (serving.surfaces?.group !== undefined) connection.send(serving.surfaces.group);
+            connection.close(CLOSE.normal, '');
+          },
         },
       },
       http: (request, response) => {

@@ -61,6 +61,8 @@ export interface ControlNode {
   /** How the wall clocks of the members compare. */
   wallClocks(): ClockStatus;
   raftStatus(): RaftStatusView;
+  /** Whether this follower lacks committed entries, and gets none. It finds out only while it is asked every few seconds. */
+  isLeftBehind?(): boolean;
   /** Returns the members that reply to this Raft leader, but whose logs stand still. */
   standingStill?(): readonly StillMember[];
 }

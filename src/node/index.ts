@@ -30,3 +30,4 @@ export { compareClocks } from './clocks/compare.ts';
 export { NO_CLOCKS, WallClocks, type ClockStatus } from './clocks/wall-clocks.ts';
 export { tokenCreation } from './clocks/token-creation.ts';
 export { addZerosLater } from './level-zeros.ts';
+export { ClientAddresses } from './members/client-addresses.ts';

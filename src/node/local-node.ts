@@ -14,7 +14,9 @@ import type { ChangeFeed } from '../watch/index.ts';
 import { askPeer, runService, serveToPeers, type PeerCaller } from './peer-caller.ts';
 import type { AnswerOf, LeaderServices, MemberServices, ParamsOf, Services } from './services.ts';
 import { Proposer, PROPOSE_METHOD } from './proposer.ts';
+import { LeaderCalls } from './leader-calls.ts';
 import { unlessSilent } from './silent-leader.ts';
+import { Standstill } from './standstill.ts';
 import { fromRaft, NO_LEADER } from './errors.ts';
 import { NO_CLOCKS, type ClockStatus, type WallClocks } from './clocks/wall-clocks.ts';
 
@@ -49,6 +51,8 @@ export class LocalNode implements ControlNode {
   readonly wallClocks: () => ClockStatus;
   readonly #options: LocalNodeOptions;
   readonly #proposer: Proposer;
+  readonly #peers: LeaderCalls;
+  readonly #standstill: Standstill;
   readonly #services: Partial<Services> = {};
   #leadership: LeaderStatus = { term: 0, leaderId: null, established: false };
   /** Whether this node leads in Raft, and has applied the first entry of its term. */
@@ -64,7 +68,9 @@ export class LocalNode implements ControlNode {
     this.wallClocks = () => options.clocks?.status ?? NO_CLOCKS;
     this.maxStateBytes = options.maxStateBytes ?? MAX_STATE_BYTES;
     this.clock = options.clock;
-    const { clock, raft, peers, state, logger } = options;
+    const { clock, raft, state, logger } = options;
+    const peers = (this.#peers = new LeaderCalls(options.peers, this));
+    this.#standstill = new Standstill(raft, clock);
     const disks = new DiskGuard(this, { raft, clock }, logger);
     this.time = new ClusterTime(clock, () => state.timeMs);
     this.#proposer = new Proposer({ node: this, raft, peers, disks });
@@ -111,7 +117,9 @@ export class LocalNode implements ControlNode {
     // date, so that `backup` works.
     const cannotCatchUp = waitForApply && hasLostFiles?.() === true;
     try {
-      const index = await raft.readBarrier(this.clock.now() + deadlineMs, waitForApply && !cannotCatchUp);
+      const barrier = raft.readBarrier(this.clock.now() + deadlineMs, waitForApply && !cannotCatchUp);
+      const mayLack = waitForApply && this.#leadership.leaderId !== this.nodeId;
+      const index = await (mayLack ? this.#standstill.unlessLeftBehind(barrier) : barrier);
       if (cannotCatchUp && raft.status().appliedIndex < index)
         throw new EvenkeelError(
           'unavailable',
@@ -120,12 +128,14 @@ export class LocalNode implements ControlNode {
     } catch (error) {
       // A read that times out has had no effect, so it does not get `outcome_unknown` as a write would.
       if (error instanceof RaftError && error.code === 'deadlineExceeded') {
-        throw this.#leadership.leaderId === null
-          ? new EvenkeelError('no_leader', NO_LEADER)
-          : new EvenkeelError(
-              'deadline_exceeded',
-              'no quorum confirmed the read in time; retry, or read with local consistency',
-            );
+        if (this.#leadership.leaderId === null) throw new EvenkeelError('no_leader', NO_LEADER);
+        const { appliedIndex, leaderCommit } = raft.status();
+        throw new EvenkeelError(
+          'deadline_exceeded',
+          waitForApply && appliedIndex < leaderCommit
+            ? `${this.nodeId} has not caught up with the log in time; retry, or ask another node`
+            : 'no quorum confirmed the read in time; retry, or read with local consistency',
+        );
       }
       throw fromRaft(error);
     }
@@ -161,7 +171,16 @@ export class LocalNode implements ControlNode {
   serve<K extends keyof Services>(service: K, run: Services[K]): void {
     if (this.#services[service] !== undefined) throw new Error(`${service} is served already`);
     this.#services[service] = run;
-    serveToPeers(this.#options.peers, this.#options.clock, service, run);
+    serveToPeers(this.#peers, this.#options.clock, service, run);
+  }
+
+  isLeftBehind(): boolean {
+    return this.#standstill.isLeftBehind();
+  }
+
+  /** Ends the node's own timers. */
+  stop(): void {
+    this.#standstill.stop();
   }
 
   clusterTimeMs(): number {
@@ -208,7 +227,7 @@ export class LocalNode implements ControlNode {
     deadlineMs: number,
   ): Promise<AnswerOf<K>> {
     if (member !== this.nodeId) {
-      return await askPeer(this.#options.peers, member, service, params, deadlineMs);
+      return await askPeer(this.#peers, member, service, params, deadlineMs);
     }
     const run = this.#services[service];
     if (run === undefined) throw new EvenkeelError('unknown_method', `this node serves no ${service}`);

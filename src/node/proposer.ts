@@ -71,6 +71,7 @@ export class Proposer {
   async propose(command: Command, options: ProposeOptions): Promise<Proposed> {
     const { nodeId, clock } = this.#node;
     const endMs = clock.now() + options.deadlineMs;
+    const lastTryAtMs = Math.min(endMs, clock.now() + (options.leaderWaitMs ?? Infinity));
     checkCommand(command);
     const requirement = requirementOf(command);
     let data = this.#encode(command, requirement, options);
@@ -104,7 +105,8 @@ export class Proposer {
         if (result !== null) return proposed(result, unknown);
       }
       // Without a leader there is nobody to retry with, so only an election or the deadline ends the wait.
-      const leftMs = endMs - clock.now();
+      const leftMs = lastTryAtMs - clock.now();
+      if (leftMs <= 0) throw unknown ?? noLeader(this.#node.leadership().leaderId);
       backoff ??= new Backoff(BACKOFF);
       const delayMs = backoff.next();
       await this.#leadershipAfter(tried, leaderId === null ? leftMs : Math.min(delayMs, leftMs));

@@ -139,6 +139,8 @@ export interface MemberServices {
   'backup.confirm': (params: { readonly backupId: number }) => Promise<NoParams>;
   /** Returns the nodes in the member's `--members` that run another Raft group with the same cluster id. */
   'node.twins': (params: NoParams) => Promise<readonly { readonly id: string; readonly address: string }[]>;
+  /** Returns the address at which clients reach the member, or `null` if it has none. */
+  'node.address': (params: NoParams) => Promise<{ readonly address: string | null }>;
   'node.disk': (params: NoParams) => Promise<DiskStatus>;
   /** Returns whether the member lacks CPU. */
   'node.cpu': (params: NoParams) => Promise<CpuStatus>;

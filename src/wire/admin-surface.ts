@@ -3,6 +3,7 @@ import type { Clock } from '../platform/clock.ts';
 import type { Guard } from '../access/index.ts';
 import type { ControlNode } from '../node/index.ts';
 import type { Route } from '../platform/net/net.ts';
+import type { NodeLists } from './follow-nodes.ts';
 import type { Demo } from './http/demo.ts';
 import type { NodeHealth } from './http/health.ts';
 import { createHttpHandler, type MetricsSource } from './http/server.ts';
@@ -15,6 +16,7 @@ export interface AdminSurfaceOptions {
   readonly clock: Clock;
   readonly guard: Guard;
   readonly health: NodeHealth;
+  readonly nodeLists?: NodeLists;
   readonly metrics: MetricsSource;
   /** The version of this package. */
   readonly version: string;
@@ -35,7 +37,7 @@ export interface AdminSurface {
 
 export function createAdminSurface(options: AdminSurfaceOptions): AdminSurface {
   const caller = new Caller(options);
-  const sockets = new RpcSockets(caller);
+  const sockets = new RpcSockets(caller, options.nodeLists);
   serveNodeStatus(options.node);
   return {
     rpcRoute: sockets.route,

@@ -45,6 +45,7 @@ export async function prepareListeners(options: {
     clusterId: string;
     nodeId: string;
     members: ReadonlyMap<string, string>;
+    advertise?: string | null;
   };
   readonly clock: Clock;
   readonly logger: Logger;
@@ -52,8 +53,13 @@ export async function prepareListeners(options: {
   const { config, clock, logger } = options;
   const { tls, nodeId, allowedHosts = [], maxConnectionsPerAddress } = config;
   const refusals = { client: new RefusalLog('client', options), peer: new RefusalLog('peer', options) };
+  const advertised = config.advertise ? [config.advertise.replace(/:\d+$/, '')] : [];
   const client: ListenerSettings['client'] = {
-    hosts: [...allowedHosts, parseAddress(config.members.get(nodeId) ?? '')?.host ?? 'localhost'],
+    hosts: [
+      ...allowedHosts,
+      parseAddress(config.members.get(nodeId) ?? '')?.host ?? 'localhost',
+      ...advertised,
+    ],
     maxConnectionsPerAddress,
     onRefused: (refused) => refusals.client.note(refused),
   };

@@ -24,6 +24,11 @@ export async function checkWatchStart(
   );
 }
 
+/** Whether the cluster may have changes that this node's watches do not get. */
+export function mayBeStale(node: ControlNode): boolean {
+  return node.isLeftBehind?.() === true || node.leadership().leaderId === null;
+}
+
 async function catchUp(node: ControlNode, revision: number, timeoutMs: number): Promise<void> {
   try {
     await node.readBarrier(timeoutMs);

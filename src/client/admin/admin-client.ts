@@ -1,5 +1,5 @@
 import type { Clock } from '../../platform/clock.ts';
-import { EvenkeelError, type ErrorCode } from '../../errors.ts';
+import { BAD_LINK, EvenkeelError, type ErrorCode } from '../../errors.ts';
 import type { Net } from '../../platform/net/net.ts';
 import { Backoff } from '../../platform/backoff.ts';
 import { sleep } from '../../platform/waits.ts';
@@ -11,6 +11,7 @@ import {
   CONNECTION_RULES,
   type ConnectionOptions,
 } from '../connecting/connection-options.ts';
+import { CHECK_MS, Endpoints } from '../connecting/endpoints.ts';
 import { DURATION, type Rules } from '../connecting/option-checks.ts';
 import { SingleFlight } from './single-flight.ts';
 import { readTokenWithin, type TokenSource } from '../connecting/token-source.ts';
@@ -49,6 +50,7 @@ interface CallHistory {
   /** Whether some attempt may have taken effect. */
   uncertain: boolean;
   tries: number;
+  readonly beganAtMs: number;
   /** The endpoints whose nodes do not know the method. */
   readonly withoutMethod: Set<string>;
 }
@@ -68,17 +70,13 @@ interface CallHistory {
 export class AdminClient {
   readonly #net: Net;
   readonly #clock: Clock;
-  readonly #endpoints: readonly string[];
+  readonly #endpoints: Endpoints;
+  readonly #givenCount: number;
   readonly #timeoutMs: number;
   readonly #token: TokenSource | undefined;
   readonly #dialing: SingleFlight<RpcLink>;
   readonly #opening: SingleFlight<number>;
   #link: RpcLink | null = null;
-  /**
-   * The index of the endpoint to try first for the next connection. It only grows, and is taken modulo the
-   * number of endpoints.
-   */
-  #next = 0;
   #session: number | null = null;
   #lastRequest = 0;
   #calls = 0;
@@ -87,11 +85,13 @@ export class AdminClient {
 
   /** @throws {EvenkeelError} `invalid_argument` for a wrong option or variable. */
   constructor(options: AdminClientOptions = {}) {
-    const { net, clock, endpoints, token } = checkedConnecting('AdminClient', options, RULES);
+    const connecting = checkedConnecting('AdminClient', options, RULES);
+    const { net, clock, endpoints, token } = connecting;
     this.#net = net;
     this.#token = token;
     this.#clock = clock;
-    this.#endpoints = endpoints;
+    this.#endpoints = new Endpoints(connecting);
+    this.#givenCount = endpoints.length;
     this.#timeoutMs = options.timeoutMs ?? DEFAULT_CALL_TIMEOUT_MS;
     this.#dialing = new SingleFlight(clock, (expiresAt) => this.#dial(expiresAt));
     this.#opening = new SingleFlight(clock, (expiresAt) => this.#openSession(expiresAt));
@@ -157,7 +157,7 @@ export class AdminClient {
   async #best(attempt: Attempt, isBlind: (answer: AdminAnswer) => boolean): Promise<AdminAnswer> {
     const first = await this.#retry(attempt);
     let answer = first;
-    for (let left = this.#endpoints.length - 1; left > 0 && isBlind(answer); left -= 1) {
+    for (let left = this.#givenCount - 1; left > 0 && isBlind(answer); left -= 1) {
       if (this.#link !== null) this.#moveOn(this.#link);
       try {
         answer = await this.#retry(attempt);
@@ -203,6 +203,7 @@ export class AdminClient {
       write: 'requestId' in attempt.params,
       uncertain: false,
       tries: 0,
+      beganAtMs: this.#clock.now(),
       withoutMethod: new Set(),
     };
     const backoff = new Backoff(BACKOFF);
@@ -212,7 +213,9 @@ export class AdminClient {
       let link: RpcLink | null = null;
       try {
         link = this.#link?.lost === false ? this.#link : await this.#dialing.join(attempt.expiresAt);
-        return await this.#send(link, attempt);
+        const answer = await this.#send(link, attempt);
+        this.#endpoints.accepted();
+        return answer;
       } catch (error) {
         if (!(error instanceof EvenkeelError)) throw error;
         if (this.#handleFailure(error, link, history) === 'retryNow') continue;
@@ -234,10 +237,10 @@ export class AdminClient {
   ): 'retryNow' | 'retryLater' {
     if (link !== null) {
       if (UNCERTAIN.has(error.code)) history.uncertain = true;
-      if (ELSEWHERE.has(error.code)) this.#moveOn(link);
+      if (ELSEWHERE.has(error.code) || error.data['reason'] === BAD_LINK) this.#moveOn(link);
       if (error.code === 'unknown_method') {
         // During a rolling upgrade, another node may already know the method.
-        if (history.withoutMethod.has(link.endpoint) || this.#endpoints.length === 1)
+        if (history.withoutMethod.has(link.endpoint) || this.#givenCount === 1)
           throw conclude(olderNode(error, link.endpoint), history);
         history.withoutMethod.add(link.endpoint);
         this.#moveOn(link);
@@ -252,7 +255,8 @@ export class AdminClient {
     // If no node listens, the call fails at once. But once a write has been sent, the client keeps trying
     // in order to learn its outcome.
     const isNobodyThere = error.code === 'unreachable' && link === null && !history.uncertain;
-    if (!error.retriable || isNobodyThere) throw conclude(error, history);
+    const awaitsCheck = this.#endpoints.mayFindAnother && this.#clock.now() - history.beganAtMs < CHECK_MS;
+    if (!error.retriable || (isNobodyThere && !awaitsCheck)) throw conclude(error, history);
     return 'retryLater';
   }
 
@@ -265,16 +269,20 @@ export class AdminClient {
   async #dial(expiresAt: number): Promise<RpcLink> {
     const token = await this.#readToken(expiresAt);
     const failures: EvenkeelError[] = [];
-    for (let left = this.#endpoints.length; left > 0; left -= 1) {
-      const endpoint = this.#endpoints[this.#next % this.#endpoints.length] ?? '';
+    // A learned address that has passed its check gets one more dial.
+    const count = (): number => this.#givenCount + (this.#endpoints.hasAnother ? 1 : 0);
+    while (failures.length < count()) {
       const timeoutMs = Math.min(CONNECT_TIMEOUT_MS, expiresAt - this.#clock.now());
       if (timeoutMs <= 0) break;
+      const open = (endpoint: string): Promise<RpcLink> =>
+        RpcLink.open(this.#net, this.#clock, endpoint, timeoutMs, token);
       try {
-        return (this.#link = await RpcLink.open(this.#net, this.#clock, endpoint, timeoutMs, token));
+        const link = await this.#endpoints.dial(open, (late) => late.close());
+        link.onNodes = (list) => this.#endpoints.learn(list, link.endpoint);
+        return (this.#link = link);
       } catch (error) {
         if (!(error instanceof EvenkeelError)) throw error;
         failures.push(error);
-        this.#next += 1;
       }
     }
     throw joinFailures(failures);
@@ -288,8 +296,8 @@ export class AdminClient {
   #moveOn(failed: RpcLink): void {
     // If the link has been replaced, a concurrent call has already switched to the next endpoint.
     if (failed !== this.#link) return;
-    if (failed.lost || this.#endpoints.length > 1) this.#disconnect();
-    this.#next += 1;
+    if (failed.lost || this.#endpoints.count > 1) this.#disconnect();
+    this.#endpoints.skip();
   }
 }
 

@@ -4,6 +4,7 @@ import type { Connection, Net } from '../../platform/net/net.ts';
 import { CLOSE } from '../../platform/net/close-codes.ts';
 import { PendingCalls } from '../../platform/pending-calls.ts';
 import { messageOf } from '../../platform/thrown.ts';
+import { FOLLOW_NODES_HEADERS, type NodeList } from '../../protocol/nodes.ts';
 
 /** The largest answer that the client accepts, bytes: the export of a full state. */
 const MAX_ANSWER_BYTES = 512 * 1024 * 1024;
@@ -33,6 +34,7 @@ export class RpcLink {
   readonly #pending = new PendingCalls<AdminAnswer>();
   #lost = false;
   onNotification: (notification: Notification) => void = () => {};
+  onNodes: (list: Partial<NodeList>) => void = () => {};
   onLost: () => void = () => {};
 
   private constructor(endpoint: string, connection: Connection, clock: Clock) {
@@ -51,9 +53,12 @@ export class RpcLink {
     timeoutMs: number,
     token?: string,
   ): Promise<RpcLink> {
-    const login = token !== undefined && { headers: { authorization: `Bearer ${token}` } };
+    const headers = {
+      ...FOLLOW_NODES_HEADERS,
+      ...(token !== undefined && { authorization: `Bearer ${token}` }),
+    };
     try {
-      const options = { path: '/rpc', maxPayloadBytes: MAX_ANSWER_BYTES, timeoutMs, ...login };
+      const options = { path: '/rpc', maxPayloadBytes: MAX_ANSWER_BYTES, timeoutMs, headers };
       return new RpcLink(endpoint, await net.connect(endpoint, options), clock);
     } catch (error) {
       if (
@@ -104,7 +109,8 @@ export class RpcLink {
     }
     if (!isObject(message)) return;
     if (typeof message['method'] === 'string' && isObject(message['params'])) {
-      this.onNotification({ method: message['method'], params: message['params'] });
+      if (message['method'] === 'nodes') this.onNodes(message['params']);
+      else this.onNotification({ method: message['method'], params: message['params'] });
       return;
     }
     const id = Number(message['id']);

@@ -7,6 +7,7 @@ import {
   type Connecting,
   type ConnectionOptions,
 } from '../connecting/connection-options.ts';
+import { Endpoints } from '../connecting/endpoints.ts';
 import { FLAG, FUNCTION, required, TEXT, wholeNumber, type Rules } from '../connecting/option-checks.ts';
 import { readTokenWithin } from '../connecting/token-source.ts';
 
@@ -46,6 +47,7 @@ const RULES: Rules<AdminWatchOptions> = {
 export class AdminWatch {
   readonly #options: AdminWatchOptions;
   readonly #connecting: Connecting;
+  readonly #endpoints: Endpoints;
   #fromRevision: number | undefined;
   #stamp: string | undefined;
   #link: RpcLink | null = null;
@@ -54,6 +56,7 @@ export class AdminWatch {
 
   constructor(options: AdminWatchOptions) {
     this.#connecting = checkedConnecting('AdminWatch', options, RULES);
+    this.#endpoints = new Endpoints(this.#connecting);
     this.#options = options;
     this.#fromRevision = options.fromRevision;
     this.#stamp = options.stamp;
@@ -69,9 +72,9 @@ export class AdminWatch {
   async run(): Promise<void> {
     const { endpoints, clock } = this.#connecting;
     const failures: EvenkeelError[] = [];
-    for (let i = 0; !this.#stopped; i += 1) {
+    while (!this.#stopped) {
       try {
-        await this.#follow(endpoints[i % endpoints.length] ?? '');
+        await this.#follow();
       } catch (error) {
         if (!(error instanceof EvenkeelError) || !error.retriable) throw error;
         if (!this.#begun) failures.push(error);
@@ -89,23 +92,28 @@ export class AdminWatch {
   }
 
   /** Watches over one connection, and resolves when that connection breaks. */
-  async #follow(endpoint: string): Promise<void> {
+  async #follow(): Promise<void> {
     const { net, clock, token } = this.#connecting;
     const bearer = token === undefined ? undefined : await readTokenWithin(token, clock, ANSWER_TIMEOUT_MS);
-    const link = await RpcLink.open(net, clock, endpoint, CONNECT_TIMEOUT_MS, bearer);
+    const open = (endpoint: string): Promise<RpcLink> =>
+      RpcLink.open(net, clock, endpoint, CONNECT_TIMEOUT_MS, bearer);
+    const link = await this.#endpoints.dial(open, (late) => late.close());
     if (this.#stopped) return link.close();
     this.#link = link;
     const gone = new Promise<void>((resolve) => {
       link.onLost = resolve;
     });
+    link.onNodes = (list) => this.#endpoints.learn(list, link.endpoint);
     link.onNotification = (notification) => this.#take(notification);
     try {
       const answer = await this.#request(link);
       if (this.#fromRevision === undefined) this.#reach(answer.revision, 'stamp' in answer && answer.stamp);
       this.#begun = true;
+      this.#endpoints.accepted();
       await gone;
     } finally {
       link.close();
+      if (!this.#stopped) this.#endpoints.skip();
     }
   }
 
@@ -134,5 +142,6 @@ export class AdminWatch {
     const isWhole = method === 'watch.snapshot' ? done === true : more !== true;
     if (typeof revision === 'number' && isWhole) this.#reach(revision, stamp);
     this.#options.onNotification(notification);
+    if (params['stale'] === true && this.#endpoints.count > 1) this.#link?.close();
   }
 }

@@ -28,6 +28,8 @@ interface RouteWatchOptions extends Connecting {
   readonly resources: readonly string[];
   /** Whether the routes name each shard's copies. Snapshots then come as rows, since runs name only leaders. */
   readonly copies?: boolean | undefined;
+  /** The id of the worker that watches. A token for many workers counts its limits for each of them. */
+  readonly worker?: string | undefined;
   readonly onChange: () => void;
   /** Called for each failure. `times` counts the failures since a node last accepted the watch. */
   readonly onError: (error: EvenkeelError, times: number) => void;
@@ -175,9 +177,11 @@ export class RouteWatch {
       fromRevision: position.revision,
       ...(position.stamp && { stamp: position.stamp }),
     };
+    const { worker, token } = this.#options;
+    const login = worker !== undefined && token !== undefined && { broker: worker };
     const answer = await connection.request(
       'watch',
-      { filter: { resources, ownBrokers: true, runs: this.#options.copies !== true }, ...from },
+      { filter: { resources, ownBrokers: true, runs: this.#options.copies !== true }, ...from, ...login },
       REQUEST_TIMEOUT_MS,
     );
     this.failoverMs = answer.failoverMs ?? DEFAULT_FAILOVER_MS;

@@ -5,6 +5,7 @@ import {
   type BrokerCodec,
   type BrokerPush,
   type BrokerRequestType,
+  type NodeList,
 } from '../../protocol/index.ts';
 import { ERRORS, EvenkeelError, type ErrorCode } from '../../errors.ts';
 import type { Connection } from '../../platform/net/net.ts';
@@ -20,6 +21,12 @@ export const SHARDS_PER_REQUEST = 1_000;
 const WITH_REMARKS: ReadonlySet<BrokerRequestType> = new Set(['heartbeat', 'dying']);
 const REMARKS: ReadonlySet<string> = new Set(['error', 'reason', 'problem']);
 
+interface Handlers {
+  readonly onPush: (push: BrokerPush) => void;
+  readonly onNodes?: (list: Partial<NodeList>) => void;
+  readonly onClose: (code: number, reason: string) => void;
+}
+
 /** One connection to a node. It matches answers to requests by number and passes pushes on. */
 export class BrokerConnection {
   readonly #connection: Connection;
@@ -32,16 +39,12 @@ export class BrokerConnection {
   /** When the last message arrived, ms on the monotonic clock. */
   heardAtMs: number;
 
-  constructor(
-    connection: Connection,
-    clock: Clock,
-    handlers: { onPush: (push: BrokerPush) => void; onClose: (code: number, reason: string) => void },
-  ) {
+  constructor(connection: Connection, clock: Clock, handlers: Handlers) {
     this.#connection = connection;
     this.#clock = clock;
     this.#codec = brokerCodec(connection.subprotocol);
     this.heardAtMs = clock.now();
-    connection.onMessage = (frame) => this.#take(frame, handlers.onPush);
+    connection.onMessage = (frame) => this.#take(frame, handlers);
     connection.onClose = (code, reason) => {
       this.#fail(`the connection was closed (${code} ${reason})`);
       handlers.onClose(code, reason);
@@ -91,7 +94,7 @@ export class BrokerConnection {
     this.#pending.rejectAll(() => new EvenkeelError('outcome_unknown', `no response from the node: ${why}`));
   }
 
-  #take(frame: string | Uint8Array, onPush: (push: BrokerPush) => void): void {
+  #take(frame: string | Uint8Array, { onPush, onNodes }: Handlers): void {
     if (this.#closed) return;
     this.heardAtMs = this.#clock.now();
     const message = this.#decode(frame);
@@ -100,7 +103,8 @@ export class BrokerConnection {
       return;
     }
     if (typeof message.id !== 'number') {
-      onPush(message as BrokerPush);
+      if (message.type === 'nodes') onNodes?.(message as Partial<NodeList>);
+      else onPush(message as BrokerPush);
       return;
     }
     if (message.type === 'error') this.#pending.reject(message.id, readError(message.error));

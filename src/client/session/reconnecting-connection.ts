@@ -5,8 +5,14 @@ import type { Connection } from '../../platform/net/net.ts';
 import type { Random } from '../../platform/random.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { unawaited } from '../../platform/unawaited.ts';
-import { BROKER_PATH, MAX_BROKER_PUSH_BYTES, type BrokerPush } from '../../protocol/index.ts';
+import {
+  BROKER_PATH,
+  FOLLOW_NODES_HEADERS,
+  MAX_BROKER_PUSH_BYTES,
+  type BrokerPush,
+} from '../../protocol/index.ts';
 import type { Connecting } from '../connecting/connection-options.ts';
+import { Endpoints } from '../connecting/endpoints.ts';
 import { readTokenWithin } from '../connecting/token-source.ts';
 import { BrokerConnection } from './broker-connection.ts';
 
@@ -68,8 +74,7 @@ export class ReconnectingConnection {
   readonly #backoff = new Backoff(BACKOFF);
   readonly #timer: ResettableTimer;
   #state: State = { name: 'idle' };
-  /** The index of the endpoint to dial next. It only grows, and is taken modulo the number of endpoints. */
-  #next: number;
+  readonly #endpoints: Endpoints;
   /** How many dials have timed out since `accepted` was last called. */
   #timeouts = 0;
 
@@ -77,7 +82,7 @@ export class ReconnectingConnection {
     this.#options = options;
     this.#handlers = handlers;
     this.#timer = new ResettableTimer(options.clock);
-    this.#next = options.random.nextUint32() % options.endpoints.length;
+    this.#endpoints = new Endpoints(options, options.random.nextUint32() % options.endpoints.length);
   }
 
   /** The open connection. After an `await`, compare it with yours to learn whether yours has ended. */
@@ -97,6 +102,7 @@ export class ReconnectingConnection {
   accepted(): void {
     this.#backoff.reset();
     this.#timeouts = 0;
+    this.#endpoints.accepted();
   }
 
   /** Drops the open connection, and dials the next node after a pause. */
@@ -123,23 +129,33 @@ export class ReconnectingConnection {
   }
 
   #dialAfter(delayMs: number): BrokerConnection | null {
+    if (this.current !== null) this.#endpoints.skip();
     this.#timer.set(() => unawaited(this.#dial()), delayMs);
     return this.#enter('waiting');
   }
 
   async #dial(): Promise<void> {
-    const { net, clock, endpoints, token, subprotocol, random } = this.#options;
-    const endpoint = endpoints[this.#next++ % endpoints.length] ?? '';
+    const { net, clock, token, subprotocol, random } = this.#options;
+    let endpoint = '';
     this.#state = { name: 'dialing' };
     const { firstMs, maxMs } = CONNECT_TIMEOUT;
     const timeoutMs = Math.min(firstMs * 2 ** this.#timeouts, maxMs);
     const beganAtMs = clock.now();
-    let login: string | null;
+    let login: string | null = null;
     let socket: Connection;
-    try {
-      login = token === undefined ? null : await readTokenWithin(token, clock, TOKEN_TIMEOUT_MS);
+    const open = async (chosen: string): Promise<Connection> => {
+      endpoint = chosen;
+      if (token !== undefined) login = await readTokenWithin(token, clock, TOKEN_TIMEOUT_MS);
       const limits = { maxPayloadBytes: MAX_BROKER_PUSH_BYTES, timeoutMs };
-      socket = await net.connect(endpoint, { path: BROKER_PATH, subprotocol, ...limits });
+      return net.connect(chosen, {
+        path: BROKER_PATH,
+        subprotocol,
+        headers: FOLLOW_NODES_HEADERS,
+        ...limits,
+      });
+    };
+    try {
+      socket = await this.#endpoints.dial(open, (late) => late.terminate());
     } catch (cause) {
       if (this.isClosed) return;
       // A dial that took more than half of its limit counts as timed out, since a timer may fire a little
@@ -157,6 +173,7 @@ export class ReconnectingConnection {
     const { clock, random } = this.#options;
     const { onOpen, onPush, onFailure } = this.#handlers;
     const connection = new BrokerConnection(socket, clock, {
+      onNodes: (list) => this.#endpoints.learn(list, endpoint),
       onPush: (push) => {
         if (this.current === connection) onPush(push);
       },

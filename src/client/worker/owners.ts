@@ -144,6 +144,7 @@ export class Owners {
       ...connecting,
       random: options.random ?? createSystemRandom(),
       resources: this.resources,
+      worker: options.id,
       onChange: () => {
         for (const listener of listeners) listener();
         for (const { delivery, resource, target } of this.#deliveries)

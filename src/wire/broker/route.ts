@@ -12,6 +12,7 @@ import { Semaphore } from '../../platform/semaphore.ts';
 import type { Change } from '../../state/index.ts';
 import { CLOSE } from '../../platform/net/close-codes.ts';
 import { FanOut } from '../../watch/index.ts';
+import type { NodeLists } from '../follow-nodes.ts';
 import { HeartbeatGatherer } from './heartbeats.ts';
 import { BrokerSession, LEADER_DEADLINE_MS } from './session.ts';
 import { SharedPushes } from './shared-pushes.ts';
@@ -32,6 +33,7 @@ interface SurfaceOptions {
   readonly node: ControlNode;
   readonly clock: Clock;
   readonly guard: Guard;
+  readonly nodeLists?: NodeLists;
   /** Returns how long it currently takes to fail over the shards of a silent owner, in ms. */
   readonly failoverMs?: () => number;
 }
@@ -46,6 +48,7 @@ class Surface implements BrokerSurface {
   readonly #node: ControlNode;
   readonly #clock: Clock;
   readonly #guard: Guard;
+  readonly #nodeLists: NodeLists | undefined;
   readonly #failoverMs: () => number;
   /** Each session with its broker; `null` until one has registered. */
   readonly #sessions = new Map<BrokerSession, string | null>();
@@ -60,9 +63,10 @@ class Surface implements BrokerSurface {
   #draining = false;
   #unsubscribe: () => void = () => {};
 
-  constructor({ node, clock, guard, failoverMs = () => DEFAULT_FAILOVER_MS }: SurfaceOptions) {
+  constructor({ node, clock, guard, nodeLists, failoverMs = () => DEFAULT_FAILOVER_MS }: SurfaceOptions) {
     this.#failoverMs = failoverMs;
     this.#guard = guard;
+    this.#nodeLists = nodeLists;
     this.#node = node;
     this.#clock = clock;
     this.#fanOut = new FanOut(node.feed, clock);
@@ -103,6 +107,7 @@ class Surface implements BrokerSurface {
       node: this.#node,
       clock: this.#clock,
       guard: this.#guard,
+      nodeLists: this.#nodeLists,
       gates: this.#gates,
       fanOut: this.#fanOut,
       shared: this.#shared,

@@ -25,10 +25,11 @@ import type { BrokerRow } from '../../state/index.ts';
 import { withoutSecrets } from '../../platform/text/secrets.ts';
 import { inSeries, type Gate } from '../../platform/semaphore.ts';
 import type { FanOut, WatchFilter } from '../../watch/index.ts';
+import { followNodes, type NodeLists } from '../follow-nodes.ts';
 import { GuardedConnection } from '../guarded-connection.ts';
 import { checkWatchStart } from '../watch-start.ts';
 import { CLOSE } from '../../platform/net/close-codes.ts';
-import { messageOf } from '../../platform/thrown.ts';
+import { fieldOf, messageOf } from '../../platform/thrown.ts';
 import { isAudited, runGuarded } from './guarded.ts';
 import type { HeartbeatGatherer } from './heartbeats.ts';
 import { readEnvelope, ProtocolFault, type BrokerRequest } from './requests.ts';
@@ -58,6 +59,7 @@ export interface SessionHost {
    */
   readonly gates: { readonly brokers: Gate; readonly routers: Gate };
   readonly guard: Guard;
+  readonly nodeLists?: NodeLists | undefined;
   readonly node: ControlNode;
   readonly clock: Clock;
   readonly fanOut: FanOut;
@@ -82,6 +84,7 @@ export class BrokerSession {
   readonly #guarded: GuardedConnection;
   readonly #codec: BrokerCodec;
   readonly #watches = new Map<number, Pick<BrokerWatch, 'extend' | 'end'>>();
+  #unfollowNodes: (() => void) | undefined;
   #lastWatchId = 0;
   #inFlight = 0;
   #heartbeatsInFlight = 0;
@@ -110,7 +113,8 @@ export class BrokerSession {
     this.#connection = connection;
     this.#codec = brokerCodec(connection.subprotocol);
     this.#guarded = new GuardedConnection(connection, host, {
-      tokenIn: (frame) => tokenIn(frame, this.#codec),
+      tokenIn: (frame) => textIn(frame, this.#codec, ({ token }) => token),
+      brokerIn: (frame) => textIn(frame, this.#codec, ({ broker }) => fieldOf(broker, 'id') ?? broker),
       onMessage: (frame, authorization) => this.#take(frame, authorization),
       unreadBytes: () => connection.bufferedBytes,
       onEnd: () => this.#ended(),
@@ -138,6 +142,9 @@ export class BrokerSession {
       this.close(CLOSE.tryLater, 'the broker does not read its responses: connect again');
       return;
     }
+    this.#unfollowNodes ??= followNodes(this.#host.nodeLists, this.#connection, authorization, (list) =>
+      this.#send({ type: 'nodes', ...list }),
+    );
     let envelope: ReturnType<typeof readEnvelope>;
     try {
       envelope = readEnvelope(this.#codec.decode(frame));
@@ -430,6 +437,7 @@ export class BrokerSession {
 
   #ended(): void {
     this.#closed = true;
+    this.#unfollowNodes?.();
     for (const watch of this.#watches.values()) watch.end();
     this.#watches.clear();
     this.#tellDisconnected();
@@ -465,14 +473,15 @@ function filterOf({ broker, resources, otherBrokers, ownBrokers, runs }: Request
   };
 }
 
-/**
- * Returns the token in a frame, if it has one. A malformed frame yields `null` here, and is refused when it
- * is handled.
- */
-function tokenIn(frame: string | Uint8Array, codec: BrokerCodec): string | null {
+/** Returns a text in a frame. A malformed frame yields `null` here, and is refused when it is handled. */
+function textIn(
+  frame: string | Uint8Array,
+  codec: BrokerCodec,
+  pick: (fields: Readonly<Record<string, unknown>>) => unknown,
+): string | null {
   try {
-    const { token } = readEnvelope(codec.decode(frame)).fields;
-    return typeof token === 'string' ? token : null;
+    const text = pick(readEnvelope(codec.decode(frame)).fields);
+    return typeof text === 'string' ? text : null;
   } catch {
     return null;
   }

@@ -1,3 +1,4 @@
+import { mayBeStale } from '../watch-start.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
 import type { BrokerPush, WatchedChange } from '../../protocol/index.ts';
 import { EvenkeelError } from '../../errors.ts';
@@ -336,10 +337,10 @@ export class BrokerWatch implements OpenWatch {
 
   /**
    * Whether a progress message or an extension would wrongly tell a router that its routes are current. A node without a Raft
-   * leader may be missing moves. It then stays silent, which makes the router connect to another node.
+   * leader, or one that is left behind, may be missing moves. It then stays silent, which makes the router connect to another node.
    */
   #mayMislead(): boolean {
-    return this.#filter.resources !== undefined && this.#host.node.leadership().leaderId === null;
+    return this.#filter.resources !== undefined && mayBeStale(this.#host.node);
   }
 
   #isFull(): boolean {

@@ -146,7 +146,7 @@ function handle(
       ? !method.isDocument && params.consistency === 'linearizable'
       : authorization.mayBeRevoked();
   if (!mustCatchUp) return method.handle(context, params);
-  return authorization.readBarrier(context.remainingMs()).then(() => method.handle(context, params));
+  return context.catchUp().then(() => method.handle(context, params));
 }
 
 function tooLate({ name }: RpcMethod, { deadlineMs }: Params): Promise<never> {

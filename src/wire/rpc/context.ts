@@ -4,6 +4,7 @@ import { EvenkeelError } from '../../errors.ts';
 import type { AnswerOf, ControlNode, LeaderServices, ParamsOf } from '../../node/index.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { inSeries, type Gate } from '../../platform/semaphore.ts';
+import { within } from '../../platform/waits.ts';
 import type { AnswerMemory } from './limits/answer-memory.ts';
 import type { Client } from './limits/call-slots.ts';
 import { Permit } from './limits/permit.ts';
@@ -15,6 +16,13 @@ import { Scope } from '../../access/index.ts';
  * first.
  */
 const ANSWER_MS = 10;
+/**
+ * How long a call over a WebSocket waits at a node that reaches no Raft leader, ms. An election is over by then, so this node may
+ * be the only one without a leader, and the client needs the rest of its time to ask another.
+ */
+const LEADER_WAIT_MS = 3_000;
+/** After this part of that time, a read begins to test whether a quorum answers at all, ms. */
+const PROBE_AFTER_MS = 1_000;
 
 export interface CallOptions {
   readonly client: Client;
@@ -79,6 +87,27 @@ export class CallContext implements RpcContext {
     return Math.max(1, Math.floor(this.endMs - ANSWER_MS - this.clock.now()));
   }
 
+  catchUp(): Promise<void> {
+    const barrier = this.authorization.readBarrier(this.remainingMs());
+    if (this.subscriber === null || this.remainingMs() <= LEADER_WAIT_MS) return barrier;
+    return within(this.clock, PROBE_AFTER_MS, barrier, () =>
+      Promise.race([barrier, this.#requireQuorum().then(() => barrier)]),
+    );
+  }
+
+  /** A node that is only behind or busy passes this, since it waits for no entry. */
+  async #requireQuorum(): Promise<void> {
+    try {
+      await this.node.confirmLeadership(LEADER_WAIT_MS - PROBE_AFTER_MS);
+    } catch (error) {
+      if (!(error instanceof EvenkeelError) || error.code !== 'deadline_exceeded') throw error;
+      throw new EvenkeelError(
+        'unavailable',
+        `${this.node.nodeId} gets no answer from a quorum: ask another node`,
+      );
+    }
+  }
+
   mintToken(): ReturnType<Guard['mintToken']> {
     return this.#host.guard.mintToken();
   }
@@ -119,7 +148,8 @@ export class CallContext implements RpcContext {
     const lapse = this.authorization.refusal();
     if (lapse !== null) return Promise.reject(lapse);
     const deadlineMs = this.remainingMs();
-    return this.node.propose(command, request === null ? { deadlineMs, by } : { deadlineMs, by, request });
+    const leaderWaitMs = this.subscriber === null ? undefined : LEADER_WAIT_MS;
+    return this.node.propose(command, { deadlineMs, leaderWaitMs, by, ...(request !== null && { request }) });
   }
 
   #enter(gate: Gate): Promise<() => void> {

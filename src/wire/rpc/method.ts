@@ -52,6 +52,8 @@ export interface RpcContext {
   /** `null` if the surface cannot push notifications (HTTP). */
   readonly subscriber: Subscriber | null;
   mintToken(): ReturnType<Guard['mintToken']>;
+  /** Resolves once this node has every write that was acknowledged before, unless the caller's credentials have lapsed by then. */
+  catchUp(): Promise<void>;
   /** Returns the time until the call's deadline, ms; at least 1. */
   remainingMs(): number;
   /**

@@ -57,7 +57,7 @@ async function dryRun(
   command: ResourceCommand,
   asked: DryRunParams,
 ): Promise<MethodResult> {
-  await context.authorization.readBarrier(context.remainingMs());
+  await context.catchUp();
   await context.admitLarge();
   const { revision, brokers, resources, clusterVersion } = context.node.state;
   const shardCount = [...resources.values()].reduce((sum, { shards }) => sum + shards, 0);

@@ -1,6 +1,7 @@
 import { EvenkeelError } from '../../errors.ts';
 import type { Connection, Route } from '../../platform/net/net.ts';
 import { MAX_RPC_MESSAGE_BYTES, RPC_SUBPROTOCOL } from '../../protocol/index.ts';
+import { followNodes, type NodeLists } from '../follow-nodes.ts';
 import { GuardedConnection } from '../guarded-connection.ts';
 import { CLOSE } from '../../platform/net/close-codes.ts';
 import type { Client } from './limits/call-slots.ts';
@@ -24,8 +25,10 @@ const NOT_READ = 'the client does not read its responses: connect again';
 export class RpcSockets {
   readonly #caller: Caller;
   readonly #open = new Set<GuardedConnection>();
+  readonly #nodeLists: NodeLists | undefined;
 
-  constructor(caller: Caller) {
+  constructor(caller: Caller, nodeLists?: NodeLists) {
+    this.#nodeLists = nodeLists;
     this.#caller = caller;
   }
 
@@ -46,10 +49,12 @@ export class RpcSockets {
     const outbox = new Outbox(connection, clock, () => guarded.close(CLOSE.tryLater, NOT_READ));
     const subscriber = createSubscriber(outbox, answers, () => this.#open.has(guarded));
     let client: Client | null = null;
+    let unfollow: (() => void) | undefined;
     const guarded: GuardedConnection = new GuardedConnection(connection, this.#caller, {
       unreadBytes: () => outbox.waitingBytes,
       onEnd: () => {
         this.#open.delete(guarded);
+        unfollow?.();
         outbox.end();
         for (const end of subscriber.watches.values()) end();
       },
@@ -57,6 +62,9 @@ export class RpcSockets {
         if (typeof data !== 'string')
           return guarded.close(CLOSE.protocol, 'JSON-RPC messages must be text frames');
         if (outbox.waitingBytes > MAX_UNREAD_BYTES) return guarded.close(CLOSE.tryLater, NOT_READ);
+        unfollow ??= followNodes(this.#nodeLists, connection, authorization, (list) =>
+          subscriber.notify('nodes', JSON.stringify(list)),
+        );
         client ??= { authorization, subscriber, onOverload: () => guarded.hold(OVERLOAD_HOLD_MS) };
         try {
           const reply = await answerJsonRpc(data, this.#caller, client);

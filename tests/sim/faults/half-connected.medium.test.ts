@@ -4,7 +4,9 @@ import { CutSite } from '../../../sim/streams/cuts.ts';
 import { playOut } from '../../../sim/world/play.ts';
 import { SimWorld } from '../../../sim/world/world.ts';
 import { OPEN_ACCESS } from '../../../src/access/index.ts';
+import { AdminWatch } from '../../../src/client/admin/admin-watch.ts';
 import { AdminClient } from '../../../src/client/index.ts';
+import { RouteWatch } from '../../../src/client/router/route-watch.ts';
 import { DEFAULT_BROKER_TIMINGS } from '../../../src/control/index.ts';
 
 const NODES = ['n1', 'n2', 'n3'];
@@ -143,6 +145,30 @@ describe('a Raft leader', () => {
       expect(leader.leadership()).toMatchObject({ term, established: true });
     }));
 });
+
+it('watches leave a follower that is left behind, although nobody reads there', () =>
+  withWorkers(async (site, world) => {
+    const leader = site.nodes.node.nodeId;
+    const behind = NODES.find((id) => id !== leader);
+    const connecting = { ...site.machines.begin('watcher'), endpoints: [`${behind}:7401`, `${leader}:7401`] };
+    const seen = [];
+    void new AdminWatch({ ...connecting, onNotification: (each) => seen.push(each) }).run();
+    const first = { nextUint32: () => 0 };
+    const { resources } = site.nodes.node.state;
+    const router = new RouteWatch({
+      ...connecting,
+      random: first,
+      resources: ['stream:large'],
+      onChange() {},
+      onError() {},
+    });
+    await world.pause(2_000);
+    shape(site, behind, NODES, { maxFrameBytes: 1_400 });
+    createLarge({ admin: clientOf(site, [leader]) });
+    await world.pause(60_000);
+    expect([resources.has('stream:large'), JSON.stringify(seen).includes('"large"')]).toEqual([true, true]);
+    expect(router.routes.has('stream:large')).toBe(true);
+  }));
 
 it('a client asks its other endpoints before it says that there is no quorum', () =>
   withWorkers(async (site, world) => {

@@ -53,6 +53,7 @@ export function defineMember(member: CliCommand, environment: CliEnvironment): v
     async (session, _options, [id = '']) => {
       await session.confirm({ action: `remove member ${id}` });
       report(session, `removed ${id}`, await session.client.call('member.remove', { id }));
+      noteEndpoints(session, `put the present nodes, without ${id},`);
     },
   );
   clusterCommand(
@@ -65,6 +66,7 @@ export function defineMember(member: CliCommand, environment: CliEnvironment): v
     async (session, { address }: { address: string }, [id = '']) => {
       const answer = await session.client.call('member.update', { id, address });
       report(session, `${id} is at ${address}`, answer);
+      noteEndpoints(session, `if ${id} serves clients at a new address too, put that`);
     },
   );
 }
@@ -124,6 +126,12 @@ function addChange(
 function report({ done, environment: { note } }: Session, line: string, answer: MemberChanged): void {
   done(answer.changed ? line : `${line} (no change)`, answer);
   if (answer.warning !== null) note(`warning: ${answer.warning}\n`);
+}
+
+function noteEndpoints({ environment: { note } }: Session, step: string): void {
+  note(
+    `note: ${step} into the endpoints of all brokers, workers and commands; running ones follow the nodes, but one that starts knows only its endpoints\n`,
+  );
 }
 
 interface Change {

@@ -98,7 +98,7 @@ const set = defineWrite({
   async handler(context, params) {
     const command = { type: 'overrideBroker', broker: params.id, change: changeIn(params) } as const;
     if (!isDryRun(params)) return { revision: (await context.propose(command)).revision };
-    await context.authorization.readBarrier(context.remainingMs());
+    await context.catchUp();
     await context.admitLarge();
     const row = context.node.state.brokers.get(params.id);
     if (row === undefined) throw notFound('broker', params.id);

@@ -223,7 +223,7 @@ const remove = defineWrite({
  */
 async function refuseIfConnected(context: RpcContext, id: string): Promise<void> {
   const { node } = context;
-  await node.readBarrier(context.remainingMs());
+  await context.catchUp();
   const row = node.state.brokers.get(id);
   if (row === undefined || row.imported || node.state.copies.has(id)) return;
   if (row.evicted !== undefined) {
@@ -318,7 +318,7 @@ const evict = defineWrite({
     const { node, clock, request, by } = context;
     if (!dryRun) return context.askLeader('broker.evict', { broker, force, request, by });
     const { unheard } = await context.askLeader('cluster.concerns', {});
-    await node.readBarrier(context.remainingMs());
+    await context.catchUp();
     const { state } = node;
     const known = state.brokers.get(broker);
     if (known === undefined) throw notFound('broker', broker);
@@ -359,7 +359,7 @@ const dismiss = defineWrite({
   http: { verb: 'POST', path: '/brokers/{id}/dismiss' },
   async handler(context, { id: broker, dryRun }) {
     const { node } = context;
-    await node.readBarrier(context.remainingMs());
+    await context.catchUp();
     const findings = listDismissible(node.state, broker);
     if (dryRun) return { revision: node.state.revision, findings };
     const { revision } = await context.propose({ type: 'dismissRecords', broker });

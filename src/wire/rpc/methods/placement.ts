@@ -343,7 +343,7 @@ async function tryPolicy(
   patch: Partial<Policy>,
   expectedRevision: number | null,
 ): Promise<{ policy: Policy }> {
-  await context.authorization.readBarrier(context.remainingMs());
+  await context.catchUp();
   await context.admitLarge();
   const command = { type: 'setPolicy', expectedRevision, patch } as const;
   const tooEarly = versionRefusal(requirementOf(command), context.node.state.clusterVersion);

@@ -237,7 +237,7 @@ const apply = defineWrite({
     if (params.prune && !params.dryRun)
       context.authorization.require('admin', { method: 'resources.apply with prune' });
     const prune = params.prune ? selectionIn(params) : null;
-    await context.authorization.readBarrier(context.remainingMs());
+    await context.catchUp();
     const { state } = context.node;
     const resources = wanted.map((each) => completeResource(each, state.resources.get(resourceKey(each))));
     const created = resources.filter((each) => !state.resources.has(resourceKey(each)));

@@ -57,13 +57,13 @@ function buildAnswer({ node }: RpcContext, found: Survey): z.output<z.ZodObject<
  */
 async function setHold(context: RpcContext, held: boolean): Promise<ReturnType<typeof buildAnswer>> {
   const { node, clock } = context;
-  await node.readBarrier(context.remainingMs());
+  await context.catchUp();
   const version = node.state.clusterVersion;
   const hold = nextHold((await survey(context)).hold, { version, held }, clock.wallNow());
   const found = await survey(context, hold);
   if (found.hold.serial < hold.serial)
     throw new EvenkeelError('unavailable', 'no member could store the change: check their disks');
-  await node.readBarrier(context.remainingMs());
+  await context.catchUp();
   if (held && hasReached(node.state, version + 1))
     throw new EvenkeelError('conflict', `the cluster has just risen to version ${node.state.clusterVersion}`);
   return buildAnswer(context, found);
@@ -108,13 +108,13 @@ const raise = defineWrite({
   http: { verb: 'POST', path: '/cluster/version/raise' },
   async handler(context) {
     const { node } = context;
-    await node.readBarrier(context.remainingMs());
+    await context.catchUp();
     const found = await survey(context);
     const from = node.state.clusterVersion;
     const to = commonVersion(found) ?? from;
     if (to > from) {
       await context.propose({ type: 'raiseVersion', to });
-      await node.readBarrier(context.remainingMs());
+      await context.catchUp();
     } else if (found.members.some(({ speaks }) => speaks !== null && speaks.max > from)) {
       const why = obstacles(found, from).join('; ');
       throw new EvenkeelError('refused', `the cluster stays at version ${from}: ${why}`);

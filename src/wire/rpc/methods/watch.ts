@@ -13,7 +13,7 @@ import {
 } from '../../../state/index.ts';
 import { STAMP_PATTERN } from '../../../protocol/index.ts';
 import { Replay } from '../../../watch/index.ts';
-import { checkWatchStart } from '../../watch-start.ts';
+import { checkWatchStart, mayBeStale } from '../../watch-start.ts';
 import { counterSchema } from '../schemas/common.ts';
 import { wordingFor } from '../../../views/index.ts';
 import { defineRead, type Subscriber } from '../method.ts';
@@ -145,6 +145,8 @@ class Watch implements OpenWatch {
   start(fromRevision: number): void {
     this.#node.activity.watches.add(this);
     this.#sent = fromRevision;
+    // The node begins to find out now, so that the first `watch.progress` can tell.
+    this.#node.isLeftBehind?.();
     // The first notification is deferred, so that the response with the watch's number is sent before it.
     this.#clock.defer(() => {
       if (!this.#ended) this.#follow();
@@ -266,7 +268,10 @@ class Watch implements OpenWatch {
       // Changes up to the feed's revision were sent, or were not for this watcher.
       if (this.#unsubscribe !== null) {
         this.#sent = Math.max(this.#sent, this.#node.feed.revision);
-        this.#notify('watch.progress', this.#at(this.#sent));
+        this.#notify('watch.progress', {
+          ...this.#at(this.#sent),
+          ...(mayBeStale(this.#node) && { stale: true }),
+        });
       }
       this.#scheduleProgress();
     }, PROGRESS_MS);

@@ -66,7 +66,7 @@ it.each([
     await clock.advance(250);
     expect(seen).toEqual([method]);
     expect(node.requests[1]).toMatchObject({ via: 'n2:1', params: { fromRevision, history: true } });
-    expect(net.dials[1]?.options.headers).toEqual({ authorization: 'Bearer t' });
+    expect(net.dials[1]?.options.headers).toEqual({ authorization: 'Bearer t', 'evenkeel-follow': 'nodes' });
   },
 );
 

@@ -1,0 +1,19 @@
+import type { Authorization } from '../access/index.ts';
+import type { ClientAddresses } from '../node/index.ts';
+import type { Connection } from '../platform/net/net.ts';
+import { FOLLOW_NODES_HEADERS, type NodeList } from '../protocol/index.ts';
+
+export type NodeLists = Pick<ClientAddresses, 'follow'>;
+
+/** Sends the list of nodes to a client that has asked for it, and has logged in. Returns a function that ends this. */
+export function followNodes(
+  lists: NodeLists | undefined,
+  { handshake }: Connection,
+  { principal }: Authorization,
+  send: (list: NodeList) => void,
+): () => void {
+  const hasAsked = Object.entries(FOLLOW_NODES_HEADERS).every(
+    ([name, value]) => handshake?.headers[name] === value,
+  );
+  return lists !== undefined && hasAsked && principal !== null ? lists.follow(send) : () => {};
+}
