@@ -38,6 +38,8 @@ export interface RaftStatus {
   readonly snapshotIndex: number;
   /** The size of the newest snapshot; 0 without one. */
   readonly snapshotBytes: number;
+  /** The bytes of snapshots that this member has fetched from others since its start. */
+  readonly fetchedBytes: number;
   /** The first entry that this member has in memory. */
   readonly firstIndex: number;
   /** The bytes of entry data in memory. */

@@ -86,10 +86,18 @@ interface Envelope {
   readonly term: number;
 }
 
+interface Padded {
+  /**
+   * Set if the message tests whether the link carries entries. A transport should send it as it sends an `append`, and make
+   * it larger than any packet.
+   */
+  readonly padded?: true;
+}
+
 /** All messages between members. Numbers are safe integers ≥ 0; the wire codec checks this. */
 export type Message =
-  | (Envelope & { readonly type: 'preVote'; readonly lastIndex: number; readonly lastTerm: number })
-  | (Envelope & { readonly type: 'preVoteReply'; readonly granted: boolean })
+  | (Envelope & Padded & { readonly type: 'preVote'; readonly lastIndex: number; readonly lastTerm: number })
+  | (Envelope & Padded & { readonly type: 'preVoteReply'; readonly granted: boolean })
   | (Envelope & {
       readonly type: 'vote';
       readonly lastIndex: number;

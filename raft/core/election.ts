@@ -49,19 +49,24 @@ function startPreVote(core: CoreState): void {
   decide(core);
 }
 
-function askForPreVotes(core: CoreState): void {
+function askForPreVotes(core: CoreState, padding: { padded?: true } = {}): void {
   core.votes.clear();
   core.votes.set(core.id, true);
   const { lastIndex, lastTerm } = core.log;
   for (const peer of peersToAsk(core))
-    if (peer !== core.leaderId) core.send(peer, { type: 'preVote', lastIndex, lastTerm }, core.term + 1);
+    if (peer !== core.leaderId)
+      core.send(peer, { type: 'preVote', lastIndex, lastTerm, ...padding }, core.term + 1);
 }
 
-/** Asks for pre-votes, but follows the leader on. Nothing changes unless a quorum without that leader answers. */
+/**
+ * Asks for pre-votes, but follows the leader on. Nothing changes unless a quorum without that leader answers. The messages
+ * are padded, because a successor that can commit nothing either would not even renew the leases.
+ */
 export function handleMayReplace(core: CoreState, { from }: Of<'mayReplace'>): void {
   if (core.role !== 'follower' || core.leaderId !== from) return;
+  if (core.mayReplaceMs === 0) core.soundPeers.clear();
   core.mayReplaceMs = OFFER_TIMEOUTS * core.limits.electionTimeoutMs;
-  if (mayCampaign(core)) askForPreVotes(core);
+  if (mayCampaign(core)) askForPreVotes(core, { padded: true });
 }
 
 /** Starts a real election. The vote requests leave once the term, the vote and the log are on disk. */
@@ -96,22 +101,25 @@ function decide(core: CoreState): void {
  */
 function isSticky(core: CoreState, candidate: MemberId): boolean {
   if (core.role === 'leader') return true;
-  if (core.leaderId === null || core.leaderId === candidate || core.mayReplaceMs > 0) return false;
+  if (core.leaderId === null || core.leaderId === candidate) return false;
+  if (core.mayReplaceMs > 0 && core.soundPeers.has(candidate)) return false;
   return core.electionElapsedMs < core.limits.electionTimeoutMs;
 }
 
 export function handlePreVote(core: CoreState, message: Of<'preVote'>): void {
-  const { from, lastIndex, lastTerm } = message;
+  const { from, lastIndex, lastTerm, padded } = message;
+  if (padded) core.soundPeers.add(from);
+  const reply = { type: 'preVoteReply', ...(padded && { padded }) } as const;
   const refused =
     message.term <= core.term ||
     core.lostThrough > 0 ||
     isSticky(core, from) ||
     !core.log.isUpToDate(lastIndex, lastTerm);
   if (refused) {
-    core.send(from, { type: 'preVoteReply', granted: false });
+    core.send(from, { ...reply, granted: false });
     return;
   }
-  core.send(from, { type: 'preVoteReply', granted: true }, message.term);
+  core.send(from, { ...reply, granted: true }, message.term);
   yieldTo(core, message);
 }
 
@@ -156,7 +164,9 @@ export function handlePreVoteReply(core: CoreState, message: Of<'preVoteReply'>)
     becomeFollower(core, message.term, null);
     return;
   }
-  const asksBesideLeader = core.role === 'follower' && core.mayReplaceMs > 0 && core.votes.has(core.id);
+  if (message.padded) core.soundPeers.add(message.from);
+  const asksBesideLeader =
+    message.padded === true && core.role === 'follower' && core.mayReplaceMs > 0 && core.votes.has(core.id);
   if (core.role !== 'preCandidate' && !asksBesideLeader) return;
   if (message.granted && message.term !== core.term + 1) return;
   if (!core.votes.has(message.from)) core.votes.set(message.from, message.granted);

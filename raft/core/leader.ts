@@ -10,6 +10,8 @@ import type { MemberId } from '../types.ts';
 export function tickLeader(core: CoreState, elapsedMs: number): void {
   const { limits } = core;
   core.heartbeatElapsedMs += elapsedMs;
+  // A leader that steps down for lack of a quorum may be the only member that can be elected.
+  core.abstainsMs = 0;
   for (const progress of core.progress.values()) progress.silentMs += elapsedMs;
   core.cutOffMs = hasQuorumOfSockets(core) ? 0 : core.cutOffMs + elapsedMs;
   if (core.cutOffMs >= limits.electionTimeoutMs / 2) {
@@ -81,7 +83,7 @@ function offerToMakeWay(core: CoreState, elapsedMs: number): void {
     id === self || (progress.get(id)?.isActive(limits) === true && !progress.get(id)!.isStuck(limits));
   const isStuck = log.commitIndex < log.lastIndex && !isQuorum(log.configuration, stores);
   // With the longest log, this member would win again if their first election failed.
-  core.abstainsMs = isStuck ? OFFER_TIMEOUTS * limits.electionTimeoutMs : 0;
+  if (isStuck) core.abstainsMs = OFFER_TIMEOUTS * limits.electionTimeoutMs;
   core.nextOfferMs = isStuck ? core.nextOfferMs - elapsedMs : 0;
   if (!isStuck || core.nextOfferMs > 0) return;
   core.nextOfferMs = limits.electionTimeoutMs;

@@ -77,6 +77,8 @@ export class CoreState {
   abstainsMs = 0;
   /** Follower: for how much longer it helps to replace the leader that it hears, because that leader has allowed it. */
   mayReplaceMs = 0;
+  /** Follower: the peers from which a padded message has arrived in that time. It helps only those. */
+  readonly soundPeers = new Set<MemberId>();
   /** Leader: the time until it tells its peers again that they may replace it. */
   nextOfferMs = 0;
 

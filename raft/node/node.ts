@@ -207,6 +207,7 @@ export class RaftNode {
       durableIndex: core.log.durableIndex,
       snapshotIndex: core.log.snapshotIndex,
       snapshotBytes: core.log.snapshot?.bytes ?? 0,
+      fetchedBytes: this.#snapshots.fetchedBytes,
       firstIndex: core.log.firstIndex,
       logBytes: core.log.bytes,
       leaderCommit: core.leaderCommit,

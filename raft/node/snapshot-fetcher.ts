@@ -28,6 +28,8 @@ interface Transfer extends SnapshotOffer {
  */
 export class SnapshotFetcher {
   readonly #parts: FetcherParts;
+  /** How many bytes of snapshots have arrived since the start. */
+  fetchedBytes = 0;
   #transfer: Transfer | null = null;
   #nowMs = 0;
   /** The last use of the storage. A transfer that was stopped may still have a chunk under way. */
@@ -78,6 +80,7 @@ export class SnapshotFetcher {
         return this.#store(() => writer.discard());
       }
       transfer.progressedAtMs = this.#nowMs;
+      this.fetchedBytes += chunk.length;
       await this.#store(() => writer.append(chunk));
       if (this.#transfer !== transfer) return;
     }

@@ -55,6 +55,10 @@ export class Snapshots {
     if (!this.#isTaking && isWritten && applier.snapshotIsDue) this.#take().catch(onFailed);
   }
 
+  get fetchedBytes(): number {
+    return this.#fetcher.fetchedBytes;
+  }
+
   /** Fetches the data of a snapshot that this member needs. */
   fetch(offer: SnapshotOffer): void {
     this.#fetcher.fetch(offer);

@@ -42,7 +42,40 @@ export function playBadLinks(world: SimWorld, scene: BadLinks): Promise<void> {
   return playOut(world, play(world, scene), LONGEST_MS);
 }
 
-async function play(world: SimWorld, { isLeader, links, needsSnapshot }: BadLinks): Promise<void> {
+/** Without a sound quorum, the Raft leader must stay, since it renews the leases. It has one bad link, to the second node. */
+export function playNoSoundQuorum(world: SimWorld, third: 'dead' | 'behindBadLink'): Promise<void> {
+  const scene = async (): Promise<void> => {
+    const { machines, nodes, write } = await form(world);
+    const { node } = nodes;
+    const [second, last] = IDS.filter((id) => id !== node.nodeId) as [string, string];
+    const harmBoth = (a: string, b: string, fault: Fault): void => {
+      harm(machines, a, b, fault);
+      harm(machines, b, a, fault);
+    };
+    harmBoth(node.nodeId, second, 'dropsLarge');
+    if (third === 'dead') machines.kill(last);
+    else {
+      harmBoth(node.nodeId, last, 'cut');
+      harmBoth(second, last, 'dropsLarge');
+    }
+    const { term } = node.leadership();
+    for (const endMs = world.nowMs + 2 * TAKES_WRITES_AFTER_MS; world.nowMs < endMs; await world.pause(1_000))
+      await write([node.nodeId]);
+    const now = node.leadership();
+    if (!now.established || now.term !== term) throw new Error('the Raft leader has made way for nobody');
+  };
+  return playOut(world, scene(), LONGEST_MS);
+}
+
+interface Formed {
+  readonly machines: Machines;
+  readonly nodes: Nodes;
+  readonly clientOf: (ids: readonly string[]) => AdminClient;
+  /** Makes a large write and a read with a new client, as a command does. Returns whether both have succeeded. */
+  readonly write: (ids: readonly string[]) => Promise<boolean>;
+}
+
+async function form(world: SimWorld): Promise<Formed> {
   const machines = new Machines(world);
   const platform = machines.begin('operator');
   const clientOf = (ids: readonly string[]): AdminClient =>
@@ -52,15 +85,9 @@ async function play(world: SimWorld, { isLeader, links, needsSnapshot }: BadLink
   for (const id of IDS) nodes.settings.set(id, { raft });
   await nodes.formEmpty();
   await world.pause(3_000);
-  const leader = nodes.node.nodeId;
-  const bad = isLeader ? leader : IDS.find((id) => id !== leader)!;
-  const others = IDS.filter((id) => id !== bad).toSorted(
-    (a, b) => Number(b === leader) - Number(a === leader),
-  );
   let writes = 0;
-  // Each write has a new client that begins at the bad node, as a command has.
-  const write = async (): Promise<boolean> => {
-    const client = clientOf([bad, ...others]);
+  const write = async (ids: readonly string[]): Promise<boolean> => {
+    const client = clientOf(ids);
     try {
       await client.call('resource.create', { name: `r${++writes}`, shards: 1, labels: LABELS });
       await client.call('resource.list');
@@ -72,11 +99,20 @@ async function play(world: SimWorld, { isLeader, links, needsSnapshot }: BadLink
       client.close();
     }
   };
+  return { machines, nodes, clientOf, write };
+}
 
+async function play(world: SimWorld, { isLeader, links, needsSnapshot }: BadLinks): Promise<void> {
+  const { machines, nodes, clientOf, write } = await form(world);
+  const leader = nodes.node.nodeId;
+  const bad = isLeader ? leader : IDS.find((id) => id !== leader)!;
+  const others = IDS.filter((id) => id !== bad).toSorted(
+    (a, b) => Number(b === leader) - Number(a === leader),
+  );
   const away = needsSnapshot ? [others[1]!] : [];
   for (const id of away) {
     machines.kill(id);
-    for (let n = 0; n < 20; n++) await write();
+    for (let n = 0; n < 20; n++) await write([bad, ...others]);
     await clientOf([leader]).call('raft.snapshot', {});
   }
   for (const [at, [out, back]] of links.entries()) {
@@ -88,7 +124,7 @@ async function play(world: SimWorld, { isLeader, links, needsSnapshot }: BadLink
   // The limit holds for writes that begin after it, since an earlier one may have used its own time up.
   for (; world.nowMs < beganAtMs + 2 * TAKES_WRITES_AFTER_MS; await world.pause(1_000)) {
     const afterMs = Math.round(world.nowMs - beganAtMs);
-    if (!(await write()) && afterMs >= TAKES_WRITES_AFTER_MS)
+    if (!(await write([bad, ...others])) && afterMs >= TAKES_WRITES_AFTER_MS)
       throw new Error(
         `${others.join(' and ')} are a sound quorum, but a write after ${afterMs} ms has failed`,
       );

@@ -1,5 +1,5 @@
 // Notices that this follower is left behind: it knows of committed entries that it lacks, and gets none. That happens if its link
-// to the leader drops large packets. Any new entry ends the verdict, so a follower that is only slow never gets it.
+// to the leader drops large packets. Any new entry or chunk of a snapshot ends the verdict.
 import type { RaftNode } from '../../raft/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import { Bag } from '../platform/bag.ts';
@@ -64,9 +64,9 @@ export class Standstill {
   }
 
   #look(): void {
-    const { id, leaderId, leaderCommit, commitIndex, lastIndex } = this.#raft.status();
+    const { id, leaderId, leaderCommit, commitIndex, lastIndex, fetchedBytes } = this.#raft.status();
     const follows = leaderId !== null && leaderId !== id;
-    const position = `${commitIndex} ${lastIndex}`;
+    const position = `${commitIndex} ${lastIndex} ${fetchedBytes}`;
     const hasMoved = position !== this.#position;
     this.#position = position;
     this.#stillTicks = follows && leaderCommit > commitIndex && !hasMoved ? this.#stillTicks + 1 : 0;

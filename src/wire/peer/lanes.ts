@@ -1,5 +1,6 @@
 import type { Message } from '../../../raft/index.ts';
 import { MAX_CALL_FRAME_BYTES, MAX_LOG_FRAME_BYTES, type CallLane, type Lane } from './codec.ts';
+import { isPadded } from './messages.ts';
 
 export const PEER_SUBPROTOCOL = 'evenkeel.peer.v1+msgpack';
 
@@ -34,7 +35,7 @@ const MAX_REPORTS_BUFFERED_BYTES = 2 * MIB;
 
 /** Returns the lane of a Raft message. Appends have their own lane, on which they keep their order. */
 export function laneOf(message: Message): Lane {
-  return message.type === 'append' ? 'log' : 'control';
+  return message.type === 'append' || isPadded(message) ? 'log' : 'control';
 }
 
 export function laneOfCall(method: string): CallLane {

@@ -58,6 +58,8 @@ const FIELDS: Readonly<Record<Message['type'], number>> = {
   timeoutNow: 2,
   mayReplace: 0,
 };
+/** The last value of a padded pre-vote or reply. It is larger than a jumbo frame. */
+const PADDING = new Uint8Array(16 * 1024);
 const MOST_FIELDS = Math.max(...Object.values(FIELDS));
 const KINDS: readonly EntryKind[] = ['noop', 'command', 'config'];
 /** How many values one entry has. They are in one flat list, and an entry's index follows from its position. */
@@ -70,6 +72,7 @@ export function writeMessage(writer: MsgpackWriter, message: Message): void {
       head(writer, message);
       writer.uint(message.lastIndex);
       writer.uint(message.lastTerm);
+      if (isPadded(message)) writer.bytes(PADDING);
       return;
     case 'vote':
       head(writer, message);
@@ -81,6 +84,7 @@ export function writeMessage(writer: MsgpackWriter, message: Message): void {
     case 'voteReply':
       head(writer, message);
       writer.boolean(message.granted);
+      if (isPadded(message)) writer.bytes(PADDING);
       return;
     case 'append':
       head(writer, message);
@@ -137,9 +141,17 @@ export function readMessage(reader: MsgpackReader, from: MemberId, to: MemberId)
   if (count < 2) throw malformed('a message has no type or term');
   const type = TYPES[reader.uint()];
   if (type === undefined) throw malformed('the type of a message is not known');
-  if (count !== 2 + FIELDS[type])
+  const hasPadding = (type === 'preVote' || type === 'preVoteReply') && count === 3 + FIELDS[type];
+  if (count !== 2 + FIELDS[type] && !hasPadding)
     throw malformed(`a message of type ${type} has ${count} values, not ${2 + FIELDS[type]}`);
-  return readFields(reader, type, { from, to, term: reader.uint() });
+  const message = readFields(reader, type, { from, to, term: reader.uint() });
+  if (!hasPadding) return message;
+  reader.bytes(PADDING.length);
+  return Object.assign(message, { padded: true });
+}
+
+export function isPadded(message: Message): boolean {
+  return 'padded' in message;
 }
 
 function readFields(
@@ -199,7 +211,7 @@ function readFields(
 }
 
 function head(writer: MsgpackWriter, message: Message): void {
-  writer.array(2 + FIELDS[message.type]);
+  writer.array(2 + FIELDS[message.type] + Number(isPadded(message)));
   writer.uint(TYPE_CODES.get(message.type) ?? TYPES.length);
   writer.uint(message.term);
 }

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { playBadLinks, type BadLinks } from '../../../sim/mistakes/bad-links.ts';
+import { playBadLinks, playNoSoundQuorum, type BadLinks } from '../../../sim/mistakes/bad-links.ts';
 import { SimWorld } from '../../../sim/world/world.ts';
 
 const [CUT, LARGE] = [
@@ -17,4 +17,8 @@ it.each<[string, BadLinks]>([
   ],
 ])('a sound quorum takes writes although %s', (_, scene) =>
   expect(playBadLinks(new SimWorld(1), scene)).resolves.toBeUndefined(),
+);
+
+it.each(['dead', 'behindBadLink'] as const)('a stuck Raft leader stays if the third node is %s', (third) =>
+  expect(playNoSoundQuorum(new SimWorld(1), third)).resolves.toBeUndefined(),
 );

@@ -199,6 +199,7 @@ export class AdminNode {
         logBytes: 700,
         snapshotIndex: 15,
         snapshotBytes: 900,
+        fetchedBytes: 0,
         progress: {},
         pendingProposals: 0,
       }),

@@ -101,6 +101,19 @@ const message: fc.Arbitrary<Message> = fc.oneof(
     round: fc.maxSafeNat(),
   }),
   fc.record({ ...envelope, type: fc.constant('mayReplace') }),
+  fc.record({
+    ...envelope,
+    type: fc.constant('preVote'),
+    lastIndex: fc.maxSafeNat(),
+    lastTerm: fc.maxSafeNat(),
+    padded: fc.constant(true),
+  }),
+  fc.record({
+    ...envelope,
+    type: fc.constant('preVoteReply'),
+    granted: fc.boolean(),
+    padded: fc.constant(true),
+  }),
 );
 
 const text = fc.string({ maxLength: 30 });
