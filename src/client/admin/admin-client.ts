@@ -237,7 +237,9 @@ export class AdminClient {
   ): 'retryNow' | 'retryLater' {
     if (link !== null) {
       if (UNCERTAIN.has(error.code)) history.uncertain = true;
-      if (ELSEWHERE.has(error.code) || error.data['reason'] === BAD_LINK) this.#moveOn(link);
+      // A node that is only overloaded still serves, so it is no reason to leave the given endpoints.
+      const isSpreadable = error.code === 'overloaded' && this.#givenCount > 1;
+      if (isSpreadable || ELSEWHERE.has(error.code) || error.data['reason'] === BAD_LINK) this.#moveOn(link);
       if (error.code === 'unknown_method') {
         // During a rolling upgrade, another node may already know the method.
         if (history.withoutMethod.has(link.endpoint) || this.#givenCount === 1)
@@ -309,7 +311,7 @@ const UNCERTAIN: ReadonlySet<ErrorCode> = new Set([
   'unavailable',
 ]);
 /** The errors after which the call is tried on another node. */
-const ELSEWHERE: ReadonlySet<ErrorCode> = new Set(['unreachable', 'unavailable', 'no_leader', 'overloaded']);
+const ELSEWHERE: ReadonlySet<ErrorCode> = new Set(['unreachable', 'unavailable', 'no_leader']);
 
 function isBlindHealth(health: AdminAnswer): boolean {
   const { checks, leaderId } = health as AdminResult<'cluster.health'>;

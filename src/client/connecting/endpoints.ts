@@ -8,7 +8,10 @@ import { within } from '../../platform/waits.ts';
 import { GROUP_PATH, type NodeList } from '../../protocol/nodes.ts';
 import type { Connecting } from './connection-options.ts';
 
-/** How long a given endpoint may take to accept a connection before a learned address that answers counts as better, ms. */
+/**
+ * How long a given endpoint may take to accept a connection before a learned address that answers counts as better, ms.
+ * Twice the time of the endpoint's last connection comes on top.
+ */
 const HEAD_START_MS = 250;
 /** How long the check of a learned address may take, ms. */
 export const CHECK_MS = 2_000;
@@ -32,6 +35,8 @@ export class Endpoints {
   #next: number;
   /** How many given endpoints have failed in a row. */
   #failures = 0;
+  /** By given endpoint: how long its last connection took to open, even if that was too late, ms. */
+  readonly #tookMs = new Map<string, number>();
   #isOnLearned = false;
   #onPass = (): void => {};
 
@@ -110,6 +115,7 @@ export class Endpoints {
     if (learned !== undefined) this.#learned = [...this.#learned.filter((each) => each !== learned), learned];
     try {
       const opening = open(endpoint);
+      if (learned === undefined) this.#time(endpoint, opening);
       const isRaced = learned === undefined && this.#learned.length > 0;
       return await (isRaced ? this.#unlessOvertaken(endpoint, opening, discard) : opening);
     } catch (error) {
@@ -119,9 +125,19 @@ export class Endpoints {
     }
   }
 
+  #time(endpoint: string, opening: Promise<unknown>): void {
+    const { clock } = this.#connecting;
+    const beganAtMs = clock.now();
+    opening.then(
+      () => this.#tookMs.set(endpoint, clock.now() - beganAtMs),
+      () => {},
+    );
+  }
+
   /** A machine that is gone refuses nothing, and to wait for each such endpoint in full would cost the lease. */
   #unlessOvertaken<T>(endpoint: string, opening: Promise<T>, discard: (late: T) => void): Promise<T> {
-    return within(this.#connecting.clock, HEAD_START_MS, opening, () => {
+    const headStartMs = HEAD_START_MS + 2 * (this.#tookMs.get(endpoint) ?? 0);
+    return within(this.#connecting.clock, headStartMs, opening, () => {
       const { promise: overtaken, reject } = Promise.withResolvers<never>();
       const giveUp = (): void => {
         opening.then(discard, () => {});

@@ -128,6 +128,15 @@ describe('an admin client', () => {
     expect([node.asked(READ).map(({ via }) => via), net.open]).toEqual([['n1:1', next], [next]]);
   });
 
+  it('keeps its connection to its only endpoint while that is overloaded, although it knows other nodes', async () => {
+    const { node, net, read } = admin({ endpoints: ['n1:1'] });
+    await read();
+    const params = { group: 'g', own: 'n1:1', addresses: ['n1:1', 'n2:1'] };
+    net.last.say({ jsonrpc: '2.0', method: 'nodes', params });
+    node.next(READ, 'overloaded', 'overloaded');
+    expect([await read(), net.dials.length]).toEqual([{ revision: 7 }, 1]);
+  });
+
   it('keeps its connection to its only node while that has no leader', async () => {
     const { node, net, read } = admin({ endpoints: ['n1:1'] });
     node.next(READ, 'no_leader', 'no_leader');

@@ -4,11 +4,13 @@ import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 
 const GROUP = 'ours';
 
-/** @param hosts - what answers at each address: the id of a group, or `silent`. Any other address refuses. */
+/** @param hosts - what answers at each address: the id of a group, `silent` or `slow`. Any other address refuses. */
 function setUp(given: string[], hosts: Record<string, string>, more = {}) {
   const clock = new VirtualClock();
   const reach = (address: string): Promise<string> => {
     if (hosts[address] === undefined) return Promise.reject(new Error('refused'));
+    if (hosts[address] === 'slow')
+      return new Promise((resolve) => clock.setTimeout(() => resolve(address), 400));
     if (hosts[address] !== 'silent') return Promise.resolve(address);
     return new Promise((_, reject) => clock.setTimeout(() => reject(new Error('timed out')), 2_000));
   };
@@ -59,6 +61,23 @@ it('a given endpoint that works comes first, also after a learned address has be
   endpoints.skip();
   expect((await connect())[0]).toBe('x:1');
   hosts['a:1'] = GROUP;
+  endpoints.skip();
+  expect((await connect())[0]).toBe('a:1');
+});
+
+it('a given endpoint that has always been slow still comes first', async () => {
+  const { endpoints, connect, learn } = setUp(['a:1'], { 'a:1': 'slow', 'x:1': GROUP });
+  await connect();
+  learn(['x:1']);
+  endpoints.skip();
+  expect((await connect())[0]).toBe('a:1');
+});
+
+it('a given endpoint that has become slow comes first again at the next connection', async () => {
+  const { endpoints, clock, connect, learn } = setUp(['a:1'], { 'a:1': 'slow', 'x:1': GROUP });
+  learn(['x:1']);
+  expect((await connect())[0]).toBe('x:1');
+  await clock.advance(400);
   endpoints.skip();
   expect((await connect())[0]).toBe('a:1');
 });
