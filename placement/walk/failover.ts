@@ -1,5 +1,5 @@
-// The one way in which a durable shard gets a new leader: of its complete copies, the one leads whose broker leads the
-// fewest shards of the stream, and then the fewest in all. That needs no layout, and the next layout does the rest.
+// The one way in which a durable shard gets a new leader: one of its complete copies leads, chosen to keep the leaders of
+// the stream even, and then the brokers' totals. That needs no layout, and the next layout does the rest.
 // Example: b1 has led four shards of a stream, and b2 and b3 have copies of all four. Each gets two.
 import { BrokerTable, explainPromotion } from '../layout/index.ts';
 import {
@@ -15,6 +15,7 @@ import {
   type Why,
 } from '../model/index.ts';
 import { Cluster } from './cluster.ts';
+import { chooseEvenly, type Candidate } from './even-choice.ts';
 import { LeaderCounts } from './leader-counts.ts';
 import { advanceMove } from './moves.ts';
 import { Pass } from './pass.ts';
@@ -24,14 +25,13 @@ import { mayLead, promote, vacancies } from './promote.ts';
 export const FAILOVER_SLICE = 500;
 
 /** A broker that may take a shard over. */
-interface Heir {
-  readonly id: string;
-  readonly weight: number;
+interface Heir extends Candidate {
   readonly why: Why;
 }
 
 /** A shard without a leader, and its best heirs in the order of their rendezvous scores. */
 interface Vacancy {
+  readonly shard: string;
   readonly row: Assignment;
   readonly heirs: readonly Heir[];
 }
@@ -89,40 +89,15 @@ function findHeirs(pass: Pass, vacant: ReadonlyMap<string, Assignment>): Vacancy
       .map((b) => ({ id: pool.id(b), weight: pool.weight[b]!, why: explainPromotion(pool, b) }));
     // The stored layout would hand the shard to the broker at which it aims anyway.
     const aimed = heirs.filter(({ id }) => id === row.aim?.leader);
-    return { row, heirs: aimed.length > 0 ? aimed : heirs };
+    return { shard: row.shard, row, heirs: aimed.length > 0 ? aimed : heirs };
   });
-  return found.sort((a, b) => compareShards(a.row.shard, b.row.shard));
+  return found.sort((a, b) => compareShards(a.shard, b.shard));
 }
 
-/**
- * An early choice may take the only heir of a later shard. So each shard chooses again until none changes its mind.
- * Every change lowers the sum of the squared counts, so that ends.
- */
 function promoteEvenly(pass: Pass, open: readonly Vacancy[], leaders: LeaderCounts): void {
-  const chosen: Heir[] = [];
-  for (let hasChanged = true; hasChanged;) {
-    hasChanged = false;
-    for (const [i, { row, heirs }] of open.entries()) {
-      const { shard } = row;
-      const last = chosen[i];
-      if (last !== undefined) leaders.add({ shard, leader: last.id }, -1);
-      const best = heirs.reduce(
-        (a, b) => (compareHeirs(leaders, shard, b, a) < 0 ? b : a),
-        last ?? heirs[0]!,
-      );
-      leaders.add({ shard, leader: best.id });
-      chosen[i] = best;
-      hasChanged ||= best !== last;
-    }
-  }
-  for (const [i, { id: to, why }] of chosen.entries()) {
+  for (const [i, { id: to, why }] of chooseEvenly(open, leaders).entries()) {
     const { row } = open[i]!;
+    leaders.add({ shard: row.shard, leader: to });
     promote(pass, row, { to, keeps: row.replicas }, why);
   }
-}
-
-function compareHeirs(leaders: LeaderCounts, shard: string, a: Heir, b: Heir): number {
-  const ofStream = ({ id, weight }: Heir): number => (leaders.beside(shard, id) + 1) / weight;
-  const inAll = ({ id, weight }: Heir): number => (leaders.total(id) + 1) / weight;
-  return ofStream(a) - ofStream(b) || inAll(a) - inAll(b);
 }

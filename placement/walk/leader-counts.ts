@@ -5,10 +5,10 @@ export class LeaderCounts {
   readonly #totals = new Map<string, number>();
   readonly #byResource = new Map<string, Map<string, number>>();
 
-  add({ shard, leader }: Pick<Assignment, 'shard' | 'leader'>, count = 1): void {
+  add({ shard, leader }: Pick<Assignment, 'shard' | 'leader'>): void {
     const counts = entryOf(this.#byResource, splitShard(shard).resource, () => new Map<string, number>());
-    counts.set(leader, (counts.get(leader) ?? 0) + count);
-    this.#totals.set(leader, this.total(leader) + count);
+    counts.set(leader, (counts.get(leader) ?? 0) + 1);
+    this.#totals.set(leader, this.total(leader) + 1);
   }
 
   total(broker: string): number {
