@@ -24,6 +24,8 @@ const IDS_PER_ROW = 10;
 interface BatcherOptions {
   readonly clock: Clock;
   readonly propose: (command: Command) => Promise<Proposed>;
+  /** How many rows name a broker. */
+  readonly copiesOn: (broker: string) => number;
 }
 
 interface Waiting {
@@ -55,7 +57,7 @@ export class Batcher {
     const { clock } = this.#options;
     return new Promise((resolve, reject) => {
       this.#waiting.push({ command, resolve, reject });
-      this.#rows += estimateRows(command);
+      this.#rows += estimateRows(command, this.#options);
       const isFull = this.#waiting.length >= MAX_BATCHED_COMMANDS || this.#rows >= ROWS_PER_BATCH;
       if (isFull || this.#inFlight === 0) this.flush();
       else this.#timer ??= clock.setTimeout(() => this.flush(), MAX_WAIT_MS);
@@ -112,8 +114,11 @@ function isInvalid(error: unknown): boolean {
   );
 }
 
-function estimateRows(command: Batchable): number {
-  if (command.type === 'setLifecycle') return 1 + (command.unheard?.length ?? 0) / IDS_PER_ROW;
+/** A broker's start or end may rewrite every row that names it, and the Raft leader takes an entry's changes in one turn. */
+function estimateRows(command: Batchable, { copiesOn }: BatcherOptions): number {
+  if (command.type === 'registerBroker') return 1 + copiesOn(command.broker.id);
+  if (command.type === 'setLifecycle')
+    return 1 + copiesOn(command.broker) + (command.unheard?.length ?? 0) / IDS_PER_ROW;
   if (command.type === 'placement') return command.rows.length;
   return 'shards' in command ? command.shards.length : 1;
 }

@@ -68,7 +68,11 @@ export class LeaderTerm {
     const { node, clock } = options;
     this.#options = options;
     this.term = term;
-    this.#batcher = new Batcher({ clock, propose: (command) => this.propose(command) });
+    this.#batcher = new Batcher({
+      clock,
+      propose: (command) => this.propose(command),
+      copiesOn: (broker) => node.state.copies.get(broker) ?? 0,
+    });
     this.#storingDefault = new UpkeepProposals(
       this,
       options.log,

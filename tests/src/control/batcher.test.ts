@@ -10,7 +10,7 @@ import { Harness } from '../apply/harness.ts';
 const register = (id: string): Batchable => ({ type: 'registerBroker', broker: registration(id) });
 
 /** A batcher whose entries a real state machine applies, each `commitMs` after its proposal. */
-function rig({ commitMs = 5 } = {}) {
+function rig({ commitMs = 5, copies = 0 } = {}) {
   const [clock, harness] = [new VirtualClock({ thorough: true }), new Harness()];
   harness.stamp = { wallMs: 1 };
   const sizes: number[] = [];
@@ -23,7 +23,7 @@ function rig({ commitMs = 5 } = {}) {
     if (!result.ok) throw errorOf(result);
     return result;
   };
-  const batcher = new Batcher({ clock, propose });
+  const batcher = new Batcher({ clock, propose, copiesOn: () => copies });
   const outcomes: string[] = [];
   let proposed = 0;
   const run = async (commands: readonly Batchable[], ms = 50): Promise<void> => {
@@ -46,6 +46,21 @@ describe('commands for brokers', () => {
     const { harness, sizes, run } = rig();
     await run(many);
     expect([sizes, harness.state.brokers.size]).toEqual([[1, 200, 50], 251]);
+  });
+
+  it('have an entry each if they may rewrite many rows', async () => {
+    const { sizes, run } = rig({ copies: 1_000 });
+    const ends = many
+      .slice(0, 30)
+      .map((_, n): Batchable => ({
+        type: 'setLifecycle',
+        broker: `b${n}`,
+        incarnation: 1,
+        lifecycle: 'down',
+        silentSinceMs: 0,
+      }));
+    await run([...many.slice(0, 30), ...ends]);
+    expect(sizes).toEqual(Array.from({ length: 60 }, () => 1));
   });
 
   it('do not wait long for a slow entry', async () => {
