@@ -232,6 +232,10 @@ export const FEATURES = {
     since: 11,
     changes: "a token whose role names a prefix of workers' ids",
   },
+  laterCancellations: {
+    since: 11,
+    changes: '`laterCancellations` of a layout, which then ends only the cancellations that it has seen',
+  },
 } as const satisfies Record<string, FeatureRow>;
 
 export type Feature = keyof typeof FEATURES;

@@ -15,13 +15,14 @@ import { resourceOf } from './resource.ts';
 import { FINDS_PER_WRITE } from './row.ts';
 
 /** Stages one part of a layout. The last part has the header, and makes all parts visible at once. */
-export function* layoutPart(state: ClusterState, { part, aims, last }: CommandOf<'layout'>): Sliced<Outcome> {
+export function* layoutPart(state: ClusterState, command: CommandOf<'layout'>): Sliced<Outcome> {
+  const { part, aims, last, laterCancellations = 0 } = command;
   if (part === 0) state.dropLayoutParts();
   const expected = state.layoutParts.rows.size;
   if (part !== expected) return refuse('stale', `part ${part} of a layout came in place of part ${expected}`);
   state.layoutParts.put(part, { part, aims });
   if (last === null) return done({ part });
-  const outcome = yield* commit(state, last.header);
+  const outcome = yield* commit(state, last.header, laterCancellations);
   if (outcome.ok) state.answerEvents(last.answers);
   // If a resource was renamed after the layout was made, its aims may have landed on another resource's
   // shards. So a new layout is requested.
@@ -31,7 +32,7 @@ export function* layoutPart(state: ClusterState, { part, aims, last }: CommandOf
   return outcome;
 }
 
-function* commit(state: ClusterState, header: LayoutHeader): Sliced<Outcome> {
+function* commit(state: ClusterState, header: LayoutHeader, laterCancellations: number): Sliced<Outcome> {
   const { layout: current } = state;
   const { id, expiresAtMs } = header;
   if (id === current?.id) {
@@ -62,7 +63,7 @@ function* commit(state: ClusterState, header: LayoutHeader): Sliced<Outcome> {
     yield;
   }
   state.setLayout({ ...header, revision: state.appliedIndex });
-  state.setStops(stopsAfterLayout(state.stops, header.because), header.because);
+  state.setStops(stopsAfterLayout(state.stops, header.because, laterCancellations), header.because);
   return done({ id });
 }
 

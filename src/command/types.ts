@@ -272,6 +272,8 @@ const SINGLE_COMMANDS = {
       of: { header: { type: 'record', of: layoutFields }, answers: counter },
       nullable: true,
     },
+    /** With `last`: how many of the newest cancellations were ordered while the layout was being made. */
+    laterCancellations: { ...counter, optional: true, since: versionOf('laterCancellations') },
   },
   approveLayout: { id: counter },
   /** Discards the optional moves of the layout with this id, or of the current layout for `null`. */

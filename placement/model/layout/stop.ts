@@ -138,9 +138,14 @@ export function stopsAfter(stops: Stops, { event, broker, resource }: Cause): St
 /**
  * Returns the stops that remain after a new layout. The loss of a broker is only known from a layout's
  * causes, and ends the cancellations, because re-replication must start.
+ *
+ * @param later - how many of the newest cancellations were ordered after the loss, and so stay
  */
-export function stopsAfterLayout(stops: Stops, because: readonly Cause[]): Stops {
-  return because.filter(({ event }) => event === 'broker_lost').reduce(stopsAfter, stops);
+export function stopsAfterLayout(stops: Stops, because: readonly Cause[], later = 0): Stops {
+  if (!because.some(({ event }) => event === 'broker_lost')) return stops;
+  const newestFirst = stops.filter(({ kind }) => kind === 'cancelled').toReversed();
+  const ended = new Set(newestFirst.slice(later));
+  return without(stops, (stop) => ended.has(stop));
 }
 
 /** Returns the stops after a resource has got another key. */

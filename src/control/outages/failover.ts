@@ -88,7 +88,10 @@ export class Failover {
     this.#isWoken = false;
     this.#deadlineMs = Infinity;
     try {
-      const premises: Pick<Premises, 'holding'> = { holding: (rows) => this.#premises.holding(rows) };
+      const premises: Pick<Premises, 'holding' | 'sparing'> = {
+        holding: (rows) => this.#premises.holding(rows),
+        sparing: (part) => part,
+      };
       const rows = await this.#listOpen();
       const totals = await writeEntries(this.#entries(rows), premises, this.#options, () => !this.#isOpen);
       if (totals.accepted > 0) return log.info(totals, 'failover written');

@@ -1,15 +1,17 @@
 // A plan is written long after it was decided. This file has every rule by which a plan, or a step of it, is stale by then.
+import { hasFeature } from '../../../placement/model/features.ts';
 import {
   brokerRow,
   policyEvent,
   scopeFinder,
   splitShard,
   type LayoutHeader,
+  type Stop,
 } from '../../../placement/model/index.ts';
 import type { PlacementRow } from '../../command/index.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { ResourceRow, StateView } from '../../state/index.ts';
-import { placesNewShards, type PlanEntry } from '../placement-rows.ts';
+import { placesNewShards, type LayoutCommand, type PlanEntry } from '../placement-rows.ts';
 
 /** New shards are placed for at least this long, or as long as their planning took, before their plan can be stale, ms. */
 const PLACE_AT_LEAST_MS = 3_000;
@@ -51,6 +53,13 @@ export class Premises {
     return !then.discarded && now?.id === then.id && now.discarded;
   }
 
+  /** Returns the part of a layout to propose now. The last part spares the cancellations that the layout has not seen. */
+  sparing(part: LayoutCommand): LayoutCommand {
+    if (part.last === null || !hasFeature(this.#state, 'laterCancellations')) return part;
+    const later = this.#newStops().filter(({ kind }) => kind === 'cancelled');
+    return later.length === 0 ? part : { ...part, laterCancellations: later.length };
+  }
+
   /**
    * Returns a test of whether the rest of a plan is stale, from the given entry on. That is so if its layout undoes a discard.
    * It is also so if the plan places new shards and brokers have come or gone: the remaining shards would only be moved
@@ -81,8 +90,7 @@ export class Premises {
     const hasSameBroker = comparing(then.brokers, now.brokers, brokerRow);
     const hasSameResource = comparing(then.resources, now.resources, withoutDescription);
     const keepsPace = this.#keepsPace();
-    const knownStops = new Set(then.stops);
-    const newStop = scopeFinder(now.stops.filter((stop) => !knownStops.has(stop)));
+    const newStop = scopeFinder(this.#newStops());
     const keepsRules = policyEvent(then.policy, now.policy) === null;
     const holds = (row: PlacementRow): boolean => {
       const current = now.assignments.get(row.shard);
@@ -99,6 +107,11 @@ export class Premises {
     };
     for (const row of rows) if (!holds(row)) this.#overtaken.add(row.shard);
     return rows.filter(({ shard }) => !this.#overtaken.has(shard));
+  }
+
+  #newStops(): Stop[] {
+    const known = new Set(this.#then.stops);
+    return this.#state.stops.filter((stop) => !known.has(stop));
   }
 
   /** Whether the policy, with its pause, is the same, and no layout has been discarded since. */

@@ -27,7 +27,7 @@ export interface WriteOptions {
  */
 export async function writeEntries(
   entries: AsyncIterable<PlanEntry>,
-  premises: Pick<Premises, 'holding'>,
+  premises: Pick<Premises, 'holding' | 'sparing'>,
   options: WriteOptions,
   endsBefore: (entry: PlanEntry) => boolean,
 ): Promise<Record<keyof Totals | 'overtaken', number>> {
@@ -38,7 +38,7 @@ export async function writeEntries(
   let isOver = false;
   const send = async (entry: PlanEntry): Promise<void> => {
     if ((isOver = failures.length > 0 || endsBefore(entry))) return;
-    if (entry.type === 'layout') return void (await options.propose(entry));
+    if (entry.type === 'layout') return void (await options.propose(premises.sparing(entry)));
     const command = writtenAt({ ...entry, rows: premises.holding(entry.rows) }, options.nowMs());
     totals.overtaken += entry.rows.length - command.rows.length;
     if (command.rows.length > 0)

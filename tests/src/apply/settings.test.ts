@@ -58,6 +58,14 @@ it('a layout ends a cancellation only if a broker is lost', () => {
   expect(left).toEqual([1, 0]);
 });
 
+it('a layout for a lost broker spares the cancellations that came while it was being made', () => {
+  for (const name of ['b1', 'b2']) h.ok({ type: 'cancelMoves', scope: 'broker', name });
+  h.ok(PAUSE);
+  const header = layoutHeader({ id: 1, because: [{ event: 'broker_lost', broker: 'b3' }] });
+  h.ok({ type: 'layout', part: 0, aims: [], last: { header, answers: 0 }, laterCancellations: 1 });
+  expect(h.state.stops).toMatchObject([{ kind: 'cancelled', name: 'b2' }, { kind: 'paused' }]);
+});
+
 it('at their limit stops fit a snapshot, and only the cancellation of everything is added', () => {
   for (let i = 0; i < MAX_STOPS; i++) {
     h.create(`r${i}`);
