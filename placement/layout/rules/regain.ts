@@ -26,16 +26,40 @@ export function wastesZones(cluster: LayoutInput, zones: readonly ZoneLimits[], 
 }
 
 /**
+ * Whether some zone ends with fewer copies that share it than today. Shards then give up zones and win them back at once.
+ * That takes the fewest copies if any shard may do either, which a search that keeps each shard's zones does not allow.
+ */
+export function relievesZone(cluster: LayoutInput, zones: readonly ZoneLimits[], copies: Sets): boolean {
+  const { shards, brokers } = cluster;
+  const relief = new Map<number, number>();
+  const counting = (by: number) => (zone: number) => relief.set(zone, (relief.get(zone) ?? 0) + by);
+  const [today, then] = [counting(1), counting(-1)];
+  for (let s = 0; s < shards.count; s++) {
+    if (!zones[shards.resourceOf[s]!]!.tradesZones || copies.isSame(s, cluster.copies)) continue;
+    countDoubled(cluster.copies, s, brokers, today);
+    countDoubled(copies, s, brokers, then);
+  }
+  return [...relief.values()].some((count) => count > 0);
+}
+
+/**
  * Counts the shard's copies that share a zone with an earlier copy. A copy on a leaving broker counts too,
  * because a search that wins no zone back would usually replace that copy within its zone.
  */
-function countDoubled({ first, end, broker }: Sets, s: number, { zone, nowhere }: BrokerTable): number {
+function countDoubled(
+  { first, end, broker }: Sets,
+  s: number,
+  { zone, nowhere }: BrokerTable,
+  onDoubled?: (zone: number) => void,
+): number {
   let doubled = 0;
   for (let position = first[s]! + 1; position < end[s]!; position++) {
     const b = broker[position]!;
     let same = first[s]!;
     while (zone[broker[same]!] !== zone[b]) same++;
-    if (same < position && b !== nowhere) doubled++;
+    if (same === position || b === nowhere) continue;
+    doubled++;
+    onDoubled?.(zone[b]!);
   }
   return doubled;
 }

@@ -14,7 +14,7 @@ import { compareObjectives, copiesMade, copyParts, measureObjective } from './ob
 import { steerToBalance, completeSets, saveCopies } from './steering.ts';
 import { changeTargets, type Targets } from './targets.ts';
 import { defersBalance, wholeSets } from './whole-sets.ts';
-import { wastesZones } from './regain.ts';
+import { relievesZone, wastesZones } from './regain.ts';
 
 /**
  * The result of a search: leaders and copies on live brokers. `cluster` is the input that they start from, in
@@ -47,16 +47,16 @@ export function search(input: LayoutInput, targets: Targets, taken = input.broke
 
 /**
  * Whether a search that only kept the current zones must run again to win zones back, which the next layout
- * would otherwise do. A small cluster that makes copies anyway always runs again, because it has time to find
- * the best result.
+ * would otherwise do. A cluster that makes copies anyway also runs again if that may save copies. A small one then
+ * always does, because it has time to find the best result.
  */
 export function shouldRegain({ cluster, places }: Found, targets: Targets): boolean {
   if (!targets.tradesZones || targets.regainsZones || defersBalance(cluster)) return false;
   // In a new cluster, every zone that a shard lacks already counts as lost, so there is nothing to win back.
   if (cluster.snapshot.assignments.length === 0) return false;
-  const copiesAnyway =
-    isSmall(cluster) && !cluster.shards.rows.includes(undefined) && copiesMade(cluster, targets, places) > 0;
-  return copiesAnyway || wastesZones(cluster, targets.zones, places.copies);
+  if (wastesZones(cluster, targets.zones, places.copies)) return true;
+  if (cluster.shards.rows.includes(undefined) || copiesMade(cluster, targets, places) === 0) return false;
+  return isSmall(cluster) || relievesZone(cluster, targets.zones, places.copies);
 }
 
 function searchOnce(input: LayoutInput, targets: Targets): Found {

@@ -5,6 +5,7 @@ import { zonesOf } from '../../../placement/model/index.ts';
 import { scaled } from '../../support/scale.ts';
 import { dice } from '../support/random-cluster.ts';
 import { assignment, clusterOf } from '../support/rows.ts';
+import { DRAINING } from '../support/scene.ts';
 import { SEED } from '../support/seed.ts';
 import { CUTS, fewestZonesGivenUp, SEED_RACKS } from '../support/uneven-zones.ts';
 import { cluster, copiesById, place, racks, shardsByZones, withRows } from './support.ts';
@@ -205,3 +206,15 @@ describe('balancing leaders', () => {
     }
   });
 });
+
+it.each(['ABCABCAB', 'ABCABCABCAB'])(
+  'a drain on the racks %s makes as few copies if the cluster is large',
+  (letters) => {
+    const { end } = place(cluster(racks(letters), streams([200, 100, 50, 12, 12, 6, 3])));
+    const brokers = end.brokers.map((row, b) => (b === 1 ? { ...row, ...DRAINING } : row));
+    const [small, large] = [false, true].map(
+      (asLarge) => layout({ ...end, brokers }, undefined, { asLarge }).copies,
+    );
+    expect(large).toBe(small);
+  },
+);
