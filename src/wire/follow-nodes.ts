@@ -5,15 +5,19 @@ import { FOLLOW_NODES_HEADERS, type NodeList } from '../protocol/index.ts';
 
 export type NodeLists = Pick<ClientAddresses, 'follow'>;
 
+/** Whether the client has asked for the list of nodes, and so can turn to another one. */
+export function followsNodes({ handshake }: Connection): boolean {
+  return Object.entries(FOLLOW_NODES_HEADERS).every(([name, value]) => handshake?.headers[name] === value);
+}
+
 /** Sends the list of nodes to a client that has asked for it, and has logged in. Returns a function that ends this. */
 export function followNodes(
   lists: NodeLists | undefined,
-  { handshake }: Connection,
+  connection: Connection,
   { principal }: Authorization,
   send: (list: NodeList) => void,
 ): () => void {
-  const hasAsked = Object.entries(FOLLOW_NODES_HEADERS).every(
-    ([name, value]) => handshake?.headers[name] === value,
-  );
-  return lists !== undefined && hasAsked && principal !== null ? lists.follow(send) : () => {};
+  return lists !== undefined && followsNodes(connection) && principal !== null
+    ? lists.follow(send)
+    : () => {};
 }

@@ -67,6 +67,14 @@ it('prints a file that changes nothing, and has no runtime state', async () => {
   }
 });
 
+it('finds the drift of a key that was unset at the export', async () => {
+  const { out } = await as('ci', 'export --for-apply');
+  await as('admin', 'placement policy leaderZones=a');
+  expect((await apply('ci', out, '--dry-run --exit-code')).code).toBe(11);
+  await apply('admin', out);
+  expect((await apply('ci', out, '--dry-run --exit-code')).code).toBe(0);
+});
+
 it('keeps a key at its stated value if its default follows another key', async () => {
   const file = 'policy: { settle: 100ms, ephemeralSettle: 500ms }';
   expect((await apply('admin', file)).code).toBe(0);

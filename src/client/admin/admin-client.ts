@@ -298,7 +298,9 @@ export class AdminClient {
   #moveOn(failed: RpcLink): void {
     // If the link has been replaced, a concurrent call has already switched to the next endpoint.
     if (failed !== this.#link) return;
-    if (failed.lost || this.#endpoints.count > 1) this.#disconnect();
+    if (!failed.lost && this.#endpoints.count === 1) return;
+    failed.retire();
+    this.#link = null;
     this.#endpoints.skip();
   }
 }

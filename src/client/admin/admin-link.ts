@@ -33,6 +33,7 @@ export class RpcLink {
   readonly #clock: Clock;
   readonly #pending = new PendingCalls<AdminAnswer>();
   #lost = false;
+  #isRetired = false;
   onNotification: (notification: Notification) => void = () => {};
   onNodes: (list: Partial<NodeList>) => void = () => {};
   onLost: () => void = () => {};
@@ -99,6 +100,12 @@ export class RpcLink {
     this.#lose('the client closed it');
   }
 
+  /** Closes the link once its requests are answered. To cut them off would leave the outcome of writes unknown. */
+  retire(): void {
+    this.#isRetired = true;
+    if (this.#pending.size === 0) this.close();
+  }
+
   #take(data: string | Uint8Array): void {
     let message: unknown;
     try {
@@ -116,6 +123,7 @@ export class RpcLink {
     const id = Number(message['id']);
     if (isAnswer(message['result'])) this.#pending.resolve(id, message['result']);
     else this.#pending.reject(id, errorOf(message['error']));
+    if (this.#isRetired) this.retire();
   }
 
   #lose(why: string): void {

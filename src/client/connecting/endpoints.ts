@@ -1,6 +1,5 @@
 // Chooses the node that a client dials. The given endpoints come first. Once each has failed, the client takes an address that a
 // node has told it. Such addresses are checked in the background, so one that cannot be reached delays no given endpoint.
-import { EvenkeelError } from '../../errors.ts';
 import { isDialable, isLoopback, parseAddress } from '../../platform/net/address.ts';
 import { CLOSE } from '../../platform/net/close-codes.ts';
 import { unawaited } from '../../platform/unawaited.ts';
@@ -13,6 +12,8 @@ import type { Connecting } from './connection-options.ts';
  * Twice the time of the endpoint's last connection comes on top.
  */
 const HEAD_START_MS = 250;
+/** The same for an endpoint that has not answered in its head start, nor since, ms. */
+const SILENT_HEAD_START_MS = 50;
 /** How long the check of a learned address may take, ms. */
 export const CHECK_MS = 2_000;
 /** The shortest time between two checks of an address, ms. */
@@ -28,6 +29,9 @@ interface Learned {
   passedAtMs: number;
 }
 
+/** Ends the wait for a given endpoint, because a learned address answers. */
+class Overtaken extends Error {}
+
 export class Endpoints {
   readonly #connecting: Connecting;
   #learned: Learned[] = [];
@@ -35,8 +39,8 @@ export class Endpoints {
   #next: number;
   /** How many given endpoints have failed in a row. */
   #failures = 0;
-  /** By given endpoint: how long its last connection took to open, even if that was too late, ms. */
-  readonly #tookMs = new Map<string, number>();
+  /** By given endpoint: its head start, ms. A connection that opens too late sets it too. */
+  readonly #headStartsMs = new Map<string, number>();
   #isOnLearned = false;
   #onPass = (): void => {};
 
@@ -102,7 +106,7 @@ export class Endpoints {
   }
 
   /**
-   * Opens a connection to one address, and skips that address if this fails.
+   * Opens a connection to one address, and skips that address if this fails. It goes on past endpoints that are overtaken.
    *
    * @param discard - closes a connection that has opened too late
    */
@@ -121,6 +125,8 @@ export class Endpoints {
     } catch (error) {
       this.skip();
       this.#checkLearned();
+      // A node is known to answer, so the caller need not back off.
+      if (error instanceof Overtaken) return this.dial(open, discard);
       throw error;
     }
   }
@@ -129,19 +135,20 @@ export class Endpoints {
     const { clock } = this.#connecting;
     const beganAtMs = clock.now();
     opening.then(
-      () => this.#tookMs.set(endpoint, clock.now() - beganAtMs),
+      () => this.#headStartsMs.set(endpoint, HEAD_START_MS + 2 * (clock.now() - beganAtMs)),
       () => {},
     );
   }
 
   /** A machine that is gone refuses nothing, and to wait for each such endpoint in full would cost the lease. */
   #unlessOvertaken<T>(endpoint: string, opening: Promise<T>, discard: (late: T) => void): Promise<T> {
-    const headStartMs = HEAD_START_MS + 2 * (this.#tookMs.get(endpoint) ?? 0);
+    const headStartMs = this.#headStartsMs.get(endpoint) ?? HEAD_START_MS;
     return within(this.#connecting.clock, headStartMs, opening, () => {
       const { promise: overtaken, reject } = Promise.withResolvers<never>();
       const giveUp = (): void => {
         opening.then(discard, () => {});
-        reject(new EvenkeelError('unreachable', `cannot connect to ${endpoint}: it does not answer`));
+        this.#headStartsMs.set(endpoint, SILENT_HEAD_START_MS);
+        reject(new Overtaken());
       };
       const stopWaiting = (): void => {
         if (this.#onPass === giveUp) this.#onPass = () => {};

@@ -17,7 +17,7 @@ import { Scope } from '../../access/index.ts';
  */
 const ANSWER_MS = 10;
 /**
- * How long a call over a WebSocket waits at a node that reaches no Raft leader, ms. An election is over by then, so this node may
+ * How long a call of a client that follows the nodes waits at a node that reaches no Raft leader, ms. An election is over by then, so this node may
  * be the only one without a leader, and the client needs the rest of its time to ask another.
  */
 const LEADER_WAIT_MS = 3_000;
@@ -89,7 +89,7 @@ export class CallContext implements RpcContext {
 
   catchUp(): Promise<void> {
     const barrier = this.authorization.readBarrier(this.remainingMs());
-    if (this.subscriber === null || this.remainingMs() <= LEADER_WAIT_MS) return barrier;
+    if (!this.subscriber?.followsNodes || this.remainingMs() <= LEADER_WAIT_MS) return barrier;
     return within(this.clock, PROBE_AFTER_MS, barrier, () =>
       Promise.race([barrier, this.#requireQuorum().then(() => barrier)]),
     );
@@ -148,7 +148,7 @@ export class CallContext implements RpcContext {
     const lapse = this.authorization.refusal();
     if (lapse !== null) return Promise.reject(lapse);
     const deadlineMs = this.remainingMs();
-    const leaderWaitMs = this.subscriber === null ? undefined : LEADER_WAIT_MS;
+    const leaderWaitMs = this.subscriber?.followsNodes ? LEADER_WAIT_MS : undefined;
     return this.node.propose(command, { deadlineMs, leaderWaitMs, by, ...(request !== null && { request }) });
   }
 

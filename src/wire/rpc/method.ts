@@ -27,6 +27,8 @@ const MAX_SHORT_PARAMS_NODES = 32;
 
 /** Where a `watch` sends its notifications: the WebSocket of its request. */
 export interface Subscriber {
+  /** Whether the client would rather ask another node than wait for this one to reach a Raft leader. */
+  readonly followsNodes?: boolean;
   /** Sends one JSON-RPC notification. `params` is JSON text. */
   notify(method: string, params: string): void;
   /** Bytes that were sent and that the operating system has not taken yet. */

@@ -1,7 +1,7 @@
 import { EvenkeelError } from '../../errors.ts';
 import type { Connection, Route } from '../../platform/net/net.ts';
 import { MAX_RPC_MESSAGE_BYTES, RPC_SUBPROTOCOL } from '../../protocol/index.ts';
-import { followNodes, type NodeLists } from '../follow-nodes.ts';
+import { followNodes, followsNodes, type NodeLists } from '../follow-nodes.ts';
 import { GuardedConnection } from '../guarded-connection.ts';
 import { CLOSE } from '../../platform/net/close-codes.ts';
 import type { Client } from './limits/call-slots.ts';
@@ -47,7 +47,10 @@ export class RpcSockets {
   #serve(connection: Connection): void {
     const { clock, answers } = this.#caller;
     const outbox = new Outbox(connection, clock, () => guarded.close(CLOSE.tryLater, NOT_READ));
-    const subscriber = createSubscriber(outbox, answers, () => this.#open.has(guarded));
+    const subscriber = {
+      ...createSubscriber(outbox, answers, () => this.#open.has(guarded)),
+      followsNodes: followsNodes(connection),
+    };
     let client: Client | null = null;
     let unfollow: (() => void) | undefined;
     const guarded: GuardedConnection = new GuardedConnection(connection, this.#caller, {

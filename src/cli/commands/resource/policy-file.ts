@@ -73,11 +73,11 @@ export function policyChangeText({ key, before, after }: PolicyChange): string {
   return `set the policy: ${name} ${from} -> ${settingText(key, after)[1]}`;
 }
 
-/** Returns the policy in force as a file has it, without the pause. */
+/** Returns the policy in force as a file has it, without the pause. It names unset zones too, or their drift would go unseen. */
 export function policyForFile(policy: Policy): Record<string, unknown> {
   const { paused: _paused, ...settings } = policyRow(shownPolicy({ policy }));
   return Object.fromEntries(
-    Object.entries(settings).map(([key, value]) =>
+    Object.entries({ ...settings, leaderZones: settings.leaderZones ?? null }).map(([key, value]) =>
       key.endsWith('Ms') ? settingText(key, value) : [key, value],
     ),
   );

@@ -37,6 +37,18 @@ describe('an admin client', () => {
     expect(net.open).toEqual(['n2:1']);
   });
 
+  it('lets its other calls finish at a node that it leaves', async () => {
+    const { node, net, clock, client } = admin();
+    node.next(READ, 'silence', 'no_leader');
+    const slow = outcomeOf(client.call(READ));
+    void client.call(READ);
+    await clock.advance(1_000);
+    expect(net.open).toEqual(['n1:1', 'n2:1']);
+    net.connections[0]!.say({ id: 1, result: { revision: 3 } });
+    await clock.settle();
+    expect([slow.now, net.open]).toEqual([{ revision: 3 }, ['n2:1']]);
+  });
+
   it('tries each node for a method that one lacks, and then names the release that it needs', async () => {
     const { node, read } = admin();
     node.next(READ, 'unknown_method');

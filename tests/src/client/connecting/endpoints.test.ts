@@ -83,7 +83,7 @@ it('a given endpoint that has become slow comes first again at the next connecti
 });
 
 it('machines that are gone do not cost a lease', async () => {
-  const { connect, learn } = setUp(['a:1', 'b:1', 'c:1'], {
+  const { endpoints, connect, learn } = setUp(['a:1', 'b:1', 'c:1'], {
     'a:1': 'silent',
     'b:1': 'silent',
     'c:1': 'silent',
@@ -92,7 +92,9 @@ it('machines that are gone do not cost a lease', async () => {
   });
   learn(['x:1', 'y:1']);
   const [address, afterMs] = await connect();
-  expect([address, afterMs < 1_000]).toEqual(['y:1', true]);
+  expect([address, afterMs < 800]).toEqual(['y:1', true]);
+  endpoints.skip();
+  expect((await connect())[1]).toBeLessThan(200);
 });
 
 it.each([undefined, 'silent'])(
