@@ -69,7 +69,7 @@ function casesOf(aged: AgedCluster): Record<string, () => string[]> {
     '`plan`, a drain': onBalanced('plan', drained),
     '`simulate`, a drain': onBalanced('simulate', drained),
     '`kafka plan`': () => [
-      ...['kafka', 'plan', '--racks', racks, '--capacity', '100000TB', '--out', OUT],
+      ...['kafka', 'plan', '--racks', racks, '--capacity', '9000TB', '--out', OUT],
       ...Object.entries(kafkaFilesOf(aged)).flatMap(([option, text]) => [`--${option}`, saved(option, text)]),
     ],
   };
