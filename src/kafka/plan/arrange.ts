@@ -25,6 +25,8 @@ export interface Arrangement extends Pick<Placed, 'deferred' | 'tooFull'> {
   /** Lower bounds: no plan that reaches the same balance needs fewer leader changes, or fewer copies. */
   readonly leastLeaderChanges: number;
   readonly leastCopies: number;
+  /** How many partitions change their preferred leader although balanced counts would have kept it. */
+  readonly leaderChangesForLoad: number;
   /**
    * The balance that the required copies alone would reach. It is `null` if the plan has no optional copies,
    * or the planner did not see all partitions.
@@ -91,6 +93,9 @@ export function arrange(
     })),
     leastLeaderChanges: placed.minimumLeaderMoves ?? 0,
     leastCopies: placed.copiesLowerBound,
+    leaderChangesForLoad: partitions.filter(
+      ({ replicas: [today] }, i) => placed.replicas[i]![0] === today && replicas[i]![0] !== today,
+    ).length,
     ...(placed.deferred && { deferred: placed.deferred }),
     tooFull: placed.tooFull,
     neededOnly:

@@ -59,6 +59,8 @@ export interface Summary extends RackFigures {
   readonly fullest: Plan['fullest'];
   readonly brokers: readonly BrokerSummary[];
   readonly changes: Cost;
+  /** How many of the leader changes serve load alone. It is absent unless loads were given. */
+  readonly leaderChangesForLoad?: number;
   readonly causes: Readonly<Record<CopyCause, Copies>>;
   /** The balance that the plan would reach without its optional copies, which shows what those gain. */
   readonly neededOnly: NeededOnly | null;
@@ -112,6 +114,7 @@ export function summarisePlan(plan: Plan): Summary {
       };
     }),
     changes: cost,
+    ...(loadAfter && { leaderChangesForLoad: plan.leaderChangesForLoad }),
     causes: splitCopiesByCause(changes, brokers, sizes),
     neededOnly: plan.neededOnly,
     deferred:

@@ -202,6 +202,7 @@ function costLines(summary: Summary): string[] {
     count === 0 ? '0' : `${count} (${count === least ? 'the proven minimum' : `${bound} at least ${least}`})`;
   // The proven lower bound covers only counts, not load.
   const leaderBound = after.loadRatio === undefined ? undefined : 'for load and counts; counts alone need';
+  const forLoad = summary.leaderChangesForLoad ?? 0;
   const atLeast = notes.some(({ code }) => code === 'sizes_missing') ? 'at least ' : '';
   const size =
     changes.bytes === null ? 'size unknown without --log-dirs' : atLeast + bytesText(changes.bytes);
@@ -210,6 +211,7 @@ function costLines(summary: Summary): string[] {
     withoutCopies === 0 ? '' : ` (${counted(withoutCopies, 'batch copies', 'batches copy')} nothing)`;
   const changeLines = [
     `leader changes: ${against(changes.leaderChanges, lowerBound.leaderChanges, leaderBound)}`,
+    ...(forLoad === 0 ? [] : [`  ${forLoad} only to balance the load (optional): --load causes them`]),
     `new copies:     ${against(changes.copies, lowerBound.copies, 'this balance needs')}${changes.copies === 0 ? '' : `, ${size}`}`,
     ...causeLines(summary),
     `reassignments:  ${counted(changes.partitions, 'partition')} in ${counted(batches.length, 'batch', 'batches')}${cheap}`,

@@ -17,6 +17,15 @@ it('a plan for load says that its minimum of leader changes is one for counts al
   );
 });
 
+it('a plan says how many of its leader changes serve load alone', async () => {
+  const text = await planWith('--load', example('load.csv'));
+  expect(text.match(/^leader changes: (\d+) .*\n {2}(\d+) only to balance the load/m)?.slice(1)).toEqual([
+    '17',
+    '11',
+  ]);
+  expect(await planWith('--log-dirs', example('log-dirs.txt'))).not.toContain('the load');
+});
+
 it('the bytes are a lower bound if a copied partition has no size', async () => {
   const sizes = example('log-dirs.txt');
   expect(await planWith('--log-dirs', sizes)).toMatch(/^new copies: .*\), [\d.]+ GiB$/m);
