@@ -48,7 +48,7 @@ export interface PlanLists extends Pick<
 }
 
 /** The parts of a plan that do not grow with the number of shards. */
-export interface PlanRest extends Pick<Plan, 'layout' | 'pending' | 'minimumLeaderMoves' | 'nextDeadlineMs'> {
+export interface PlanRest extends Omit<Plan, keyof PlanLists | 'levels'> {
   readonly levels: Omit<Plan['levels'], 'leaders'>;
 }
 

@@ -143,21 +143,21 @@ class PlannerThread {
   ): PlannerCalls['fullPlan']['answer'] {
     this.#shown[kind] = null;
     const made = make(this.#latest(facts), facts.input.nowMs, facts.input.reports);
-    const { layout, pending, minimumLeaderMoves, nextDeadlineMs } = made;
-    const { leaders, ...levels } = made.levels;
+    const { moves, steps, waiting, unplaceable, unspread, conflicts, levels: allLevels, ...rest } = made;
+    const { leaders, ...levels } = allLevels;
     const widest = Object.values(leaders).reduce((most, row) => Math.max(most, Object.keys(row).length), 1);
     const id = ++this.#lastId;
     const lists = {
-      moves: openList(made.moves),
-      steps: openList(made.steps),
-      waiting: openList(made.waiting),
-      unplaceable: openList(made.unplaceable),
-      unspread: openList(made.unspread),
-      conflicts: openList(made.conflicts),
+      moves: openList(moves),
+      steps: openList(steps),
+      waiting: openList(waiting),
+      unplaceable: openList(unplaceable),
+      unspread: openList(unspread),
+      conflicts: openList(conflicts),
       leaders: openList(Object.entries(leaders), Math.ceil(COUNTS_PER_MESSAGE / widest)),
     };
     this.#shown[kind] = { id, lists };
-    return { plan: id, rest: { layout, pending, minimumLeaderMoves, nextDeadlineMs, levels } };
+    return { plan: id, rest: { ...rest, levels } };
   }
 
   /** Returns the rows with the facts of the call. */

@@ -38,8 +38,13 @@ export class Fixture {
     return () => void this.machine.apply([entry]);
   }
 
-  importAll(brokers: readonly Broker[], shards: number, leaderOf: (i: number) => readonly string[]): void {
-    const resources = [replicated('big', shards)];
+  importAll(
+    brokers: readonly Broker[],
+    shards: number,
+    leaderOf: (i: number) => readonly string[],
+    settings = {},
+  ): void {
+    const resources = [{ ...replicated('big', shards), ...settings }];
     const rows = Array.from({ length: shards }, (_, i) => assignment(`stream:big/${i}`, leaderOf(i)));
     let part = 0;
     this.write({ type: 'importPart', importId: 'i', part: part++, brokers, resources, assignments: [] });

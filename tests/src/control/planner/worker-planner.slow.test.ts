@@ -35,6 +35,15 @@ describe('WorkerPlanner', () => {
     expect(await wholePlan(worker)).toEqual(await wholePlan(inline));
   });
 
+  it('warns of the zones whose loss would stop more shards after the plan', async () => {
+    const f = new Fixture();
+    const ids = brokersOf(6).map((row, i) => ({ ...row, zone: 'AAAABC'[i]! }));
+    f.importAll(ids, 24, (i) => [ids[i % 4]!.id, 'b04', 'b05'], { replicationFactor: 3, minInSync: 2 });
+    worker = workerFor(f);
+    worker.start();
+    expect((await worker.fullPlan(input)).zoneRisks).toEqual([{ zone: 'A', before: 0, after: 24 }]);
+  });
+
   it('decides the same pass beside a late layout as the inline planner, and shows the same stored plan', async () => {
     const f = new Fixture();
     const ids = brokersOf(6);
