@@ -26,7 +26,7 @@ function unevenness(led: Led[], weightOf: (id: string) => number): number {
   return led.reduce((sum, [name, id]) => sum + (6 / weightOf(id)) * (10_000 * next(name + id) + next(id)), 0);
 }
 
-it('the promotions of a small cluster are the best choice among the heirs', () => {
+it('the promotions of a small cluster are the best choice among the heirs', async () => {
   const property = fc.property(clusters, ({ weights, led, vacant }) => {
     const weightOf = (id: string): number => weights[IDS.indexOf(id)]!;
     const leaders = new LeaderCounts();
@@ -44,5 +44,5 @@ it('the promotions of a small cluster are the best choice among the heirs', () =
       Math.min(...all.map((way) => unevenness(way, weightOf))),
     );
   });
-  fc.assert(property, { numRuns: 1_000 });
+  await fc.assert(property, { numRuns: 1_000 });
 });
