@@ -49,6 +49,8 @@ interface CallHistory {
   readonly write: boolean;
   /** Whether some attempt may have taken effect. */
   uncertain: boolean;
+  /** Whether a node has said that it has no leader. A balancer may refuse connections for just as long. */
+  lackedLeader: boolean;
   tries: number;
   readonly beganAtMs: number;
   /** The endpoints whose nodes do not know the method. */
@@ -202,6 +204,7 @@ export class AdminClient {
     const history: CallHistory = {
       write: 'requestId' in attempt.params,
       uncertain: false,
+      lackedLeader: false,
       tries: 0,
       beganAtMs: this.#clock.now(),
       withoutMethod: new Set(),
@@ -237,6 +240,7 @@ export class AdminClient {
   ): 'retryNow' | 'retryLater' {
     if (link !== null) {
       if (UNCERTAIN.has(error.code)) history.uncertain = true;
+      if (error.code === 'no_leader') history.lackedLeader = true;
       // A node that is only overloaded still serves, so it is no reason to leave the given endpoints.
       const isSpreadable = error.code === 'overloaded' && this.#givenCount > 1;
       if (isSpreadable || ELSEWHERE.has(error.code) || error.data['reason'] === BAD_LINK) this.#moveOn(link);
@@ -256,7 +260,8 @@ export class AdminClient {
     }
     // If no node listens, the call fails at once. But once a write has been sent, the client keeps trying
     // in order to learn its outcome.
-    const isNobodyThere = error.code === 'unreachable' && link === null && !history.uncertain;
+    const isNobodyThere =
+      error.code === 'unreachable' && link === null && !history.uncertain && !history.lackedLeader;
     const awaitsCheck = this.#endpoints.mayFindAnother && this.#clock.now() - history.beganAtMs < CHECK_MS;
     if (!error.retriable || (isNobodyThere && !awaitsCheck)) throw conclude(error, history);
     return 'retryLater';

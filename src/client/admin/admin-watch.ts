@@ -72,12 +72,16 @@ export class AdminWatch {
   async run(): Promise<void> {
     const { endpoints, clock } = this.#connecting;
     const failures: EvenkeelError[] = [];
+    const patientUntilMs = clock.now() + ANSWER_TIMEOUT_MS;
+    let lackedLeader = false;
     while (!this.#stopped) {
       try {
         await this.#follow();
       } catch (error) {
         if (!(error instanceof EvenkeelError) || !error.retriable) throw error;
-        if (!this.#begun) failures.push(error);
+        // A node says early that it has no leader, but the election may still end in time.
+        lackedLeader ||= error.code === 'no_leader';
+        if (!this.#begun && !(lackedLeader && clock.now() < patientUntilMs)) failures.push(error);
         if (failures.length >= endpoints.length) throw joinFailures(failures);
       }
       if (this.#stopped) return;

@@ -4,7 +4,7 @@ import { isDialable, isLoopback, parseAddress } from '../../platform/net/address
 import { CLOSE } from '../../platform/net/close-codes.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import { within } from '../../platform/waits.ts';
-import { GROUP_PATH, type NodeList } from '../../protocol/nodes.ts';
+import { GROUP_PATH, type NodeList } from '../../protocol/index.ts';
 import type { Connecting } from './connection-options.ts';
 
 /**
@@ -12,8 +12,8 @@ import type { Connecting } from './connection-options.ts';
  * Twice the time of the endpoint's last connection comes on top.
  */
 const HEAD_START_MS = 250;
-/** The same for an endpoint that has not answered in its head start, nor since, ms. */
-const SILENT_HEAD_START_MS = 50;
+/** The same once one endpoint has been overtaken, until a given one opens a connection again, ms. */
+const SHORT_HEAD_START_MS = 50;
 /** How long the check of a learned address may take, ms. */
 export const CHECK_MS = 2_000;
 /** The shortest time between two checks of an address, ms. */
@@ -39,8 +39,9 @@ export class Endpoints {
   #next: number;
   /** How many given endpoints have failed in a row. */
   #failures = 0;
-  /** By given endpoint: its head start, ms. A connection that opens too late sets it too. */
-  readonly #headStartsMs = new Map<string, number>();
+  /** By given endpoint: how long its last connection took to open, even if that was too late, ms. */
+  readonly #tookMs = new Map<string, number>();
+  #headStartMs = HEAD_START_MS;
   #isOnLearned = false;
   #onPass = (): void => {};
 
@@ -91,7 +92,7 @@ export class Endpoints {
   /** Notes that the node has served the client, so that the next search begins with the given endpoints again. */
   accepted(): void {
     this.#failures = 0;
-    for (const learned of this.#learned) learned.passedAtMs = -Infinity;
+    for (const learned of this.#learned) learned.passedAtMs = learned.checkedAtMs = -Infinity;
   }
 
   /** Leaves the present address, which has failed. */
@@ -135,19 +136,22 @@ export class Endpoints {
     const { clock } = this.#connecting;
     const beganAtMs = clock.now();
     opening.then(
-      () => this.#headStartsMs.set(endpoint, HEAD_START_MS + 2 * (clock.now() - beganAtMs)),
+      () => {
+        this.#tookMs.set(endpoint, clock.now() - beganAtMs);
+        this.#headStartMs = HEAD_START_MS;
+      },
       () => {},
     );
   }
 
   /** A machine that is gone refuses nothing, and to wait for each such endpoint in full would cost the lease. */
   #unlessOvertaken<T>(endpoint: string, opening: Promise<T>, discard: (late: T) => void): Promise<T> {
-    const headStartMs = this.#headStartsMs.get(endpoint) ?? HEAD_START_MS;
+    const headStartMs = this.#headStartMs + 2 * (this.#tookMs.get(endpoint) ?? 0);
     return within(this.#connecting.clock, headStartMs, opening, () => {
       const { promise: overtaken, reject } = Promise.withResolvers<never>();
       const giveUp = (): void => {
         opening.then(discard, () => {});
-        this.#headStartsMs.set(endpoint, SILENT_HEAD_START_MS);
+        this.#headStartMs = SHORT_HEAD_START_MS;
         reject(new Overtaken());
       };
       const stopWaiting = (): void => {

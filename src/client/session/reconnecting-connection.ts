@@ -143,9 +143,8 @@ export class ReconnectingConnection {
     const beganAtMs = clock.now();
     let login: string | null = null;
     let socket: Connection;
-    const open = async (chosen: string): Promise<Connection> => {
+    const open = (chosen: string): Promise<Connection> => {
       endpoint = chosen;
-      if (token !== undefined) login = await readTokenWithin(token, clock, TOKEN_TIMEOUT_MS);
       const limits = { maxPayloadBytes: MAX_BROKER_PUSH_BYTES, timeoutMs };
       return net.connect(chosen, {
         path: BROKER_PATH,
@@ -155,6 +154,8 @@ export class ReconnectingConnection {
       });
     };
     try {
+      // A slow token must not count against an endpoint.
+      if (token !== undefined) login = await readTokenWithin(token, clock, TOKEN_TIMEOUT_MS);
       socket = await this.#endpoints.dial(open, (late) => late.terminate());
     } catch (cause) {
       if (this.isClosed) return;

@@ -49,6 +49,15 @@ describe('an admin client', () => {
     expect([slow.now, net.open]).toEqual([{ revision: 3 }, ['n2:1']]);
   });
 
+  it('waits out an election during which its endpoints refuse connections', async () => {
+    const { node, net, clock, read } = admin();
+    await read();
+    node.next(READ, 'no_leader');
+    for (const endpoint of ['n1:1', 'n2:1']) net.down.add(endpoint);
+    clock.setTimeout(() => net.down.clear(), 4_000);
+    expect(await read()).toEqual({ revision: 7 });
+  });
+
   it('tries each node for a method that one lacks, and then names the release that it needs', async () => {
     const { node, read } = admin();
     node.next(READ, 'unknown_method');

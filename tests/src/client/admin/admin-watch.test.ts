@@ -82,13 +82,13 @@ it('a watch that has begun tries the nodes in turn every 250 ms for as long as a
 
 it('a watch that cannot begin tries each node once, and leaves no connection open', async () => {
   const { node, net, clock, run } = watching();
-  node.next('watch', 'no_leader');
+  node.next('watch', 'unavailable');
   net.down.add('n2:1');
   const running = run();
   await clock.advance(250);
   expect(running.now).toMatchObject({
     code: 'unreachable',
-    message: 'the node says no_leader; n2:1 is down',
+    message: 'the node says unavailable; n2:1 is down',
   });
   expect(net.open).toEqual([]);
 });
@@ -143,4 +143,18 @@ it('a watch continues with the stamp of its last notification', async () => {
   net.last.terminate();
   await clock.advance(250);
   expect(node.requests[1]).toMatchObject({ params: { fromRevision: 9, stamp: '1-2-3' } });
+});
+
+it.each([
+  [5_000, 'waiting'],
+  [20_000, expect.objectContaining({ code: 'no_leader' })],
+])('a watch that begins %i ms before the nodes have a leader', async (afterMs, outcome) => {
+  const { node, clock, watch, run } = watching();
+  node.always['watch'] = 'no_leader';
+  const running = run();
+  await clock.advance(afterMs);
+  delete node.always['watch'];
+  await clock.advance(1_000);
+  expect(running.now).toEqual(outcome);
+  watch.stop();
 });

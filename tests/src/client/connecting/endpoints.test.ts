@@ -92,7 +92,7 @@ it('machines that are gone do not cost a lease', async () => {
   });
   learn(['x:1', 'y:1']);
   const [address, afterMs] = await connect();
-  expect([address, afterMs < 800]).toEqual(['y:1', true]);
+  expect([address, afterMs < 400]).toEqual(['y:1', true]);
   endpoints.skip();
   expect((await connect())[1]).toBeLessThan(200);
 });
