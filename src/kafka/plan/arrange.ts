@@ -25,7 +25,7 @@ export interface Arrangement extends Pick<Placed, 'deferred' | 'tooFull'> {
   /** Lower bounds: no plan that reaches the same balance needs fewer leader changes, or fewer copies. */
   readonly leastLeaderChanges: number;
   readonly leastCopies: number;
-  /** How many partitions change their preferred leader although balanced counts would have kept it. */
+  /** How many more partitions change their preferred leader than balanced counts alone would need. */
   readonly leaderChangesForLoad: number;
   /**
    * The balance that the required copies alone would reach. It is `null` if the plan has no optional copies,
@@ -83,6 +83,8 @@ export function arrange(
     loads === undefined
       ? placed.replicas
       : balanceLoad(start, placed.replicas, { ...setting, loadTolerance });
+  const leaderChanges = (to: readonly Replicas[]): number =>
+    partitions.filter((partition, i) => to[i]![0] !== partition.replicas[0]).length;
   const needed = placed.gain?.without;
   return {
     places: partitions.map((partition, i) => ({
@@ -93,9 +95,7 @@ export function arrange(
     })),
     leastLeaderChanges: placed.minimumLeaderMoves ?? 0,
     leastCopies: placed.copiesLowerBound,
-    leaderChangesForLoad: partitions.filter(
-      ({ replicas: [today] }, i) => placed.replicas[i]![0] === today && replicas[i]![0] !== today,
-    ).length,
+    leaderChangesForLoad: Math.max(0, leaderChanges(replicas) - leaderChanges(placed.replicas)),
     ...(placed.deferred && { deferred: placed.deferred }),
     tooFull: placed.tooFull,
     neededOnly:

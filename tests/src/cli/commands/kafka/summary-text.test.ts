@@ -21,7 +21,7 @@ it('a plan says how many of its leader changes serve load alone', async () => {
   const text = await planWith('--load', example('load.csv'));
   expect(text.match(/^leader changes: (\d+) .*\n {2}(\d+) only to balance the load/m)?.slice(1)).toEqual([
     '17',
-    '11',
+    '7',
   ]);
   expect(await planWith('--log-dirs', example('log-dirs.txt'))).not.toContain('the load');
 });
