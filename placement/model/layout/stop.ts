@@ -139,7 +139,7 @@ export function stopsAfter(stops: Stops, { event, broker, resource }: Cause): St
  * Returns the stops that remain after a new layout. The loss of a broker is only known from a layout's
  * causes, and ends the cancellations, because re-replication must start.
  *
- * @param later - how many of the newest cancellations were ordered after the loss, and so stay
+ * @param later - how many of the newest cancellations were ordered while the layout was being made, and so stay
  */
 export function stopsAfterLayout(stops: Stops, because: readonly Cause[], later = 0): Stops {
   if (!because.some(({ event }) => event === 'broker_lost')) return stops;

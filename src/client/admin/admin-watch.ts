@@ -65,7 +65,7 @@ export class AdminWatch {
   /**
    * Watches until `stop` is called.
    *
-   * @throws {EvenkeelError} `unreachable` if no endpoint could be reached to begin with, and every error that another node
+   * @throws {EvenkeelError} `unreachable` if no endpoint could be reached to begin with, `no_leader` after 10 s without one, and every error that another node
    * would return too. Among them is `wrong_cluster`: the cluster went back in time or is another one, so the changes seen
    * so far are not part of its history.
    */

@@ -16,7 +16,7 @@ const HEAD_START_MS = 250;
 const SHORT_HEAD_START_MS = 50;
 /** How long the check of a learned address may take, ms. */
 export const CHECK_MS = 2_000;
-/** The shortest time between two checks of an address, ms. */
+/** The shortest time between two checks of an address in one search, ms. */
 const RECHECK_MS = 500;
 /** How long a check counts, ms. */
 const CHECKED_FOR_MS = 5_000;

@@ -56,8 +56,14 @@ export class Premises {
   /** Returns the part of a layout to propose now. The last part spares the cancellations that the layout has not seen. */
   sparing(part: LayoutCommand): LayoutCommand {
     if (part.last === null || !hasFeature(this.#state, 'laterCancellations')) return part;
-    const later = this.#newStops().filter(({ kind }) => kind === 'cancelled');
-    return later.length === 0 ? part : { ...part, laterCancellations: later.length };
+    // A rename writes the old stops of its resource anew.
+    const isRenamed = ({ scope, name }: Stop): boolean =>
+      (scope === 'resource' && !this.#then.resources.has(name)) ||
+      (scope === 'shard' && !this.#then.resources.has(splitShard(name).resource));
+    const later = new Set(this.#newStops().filter((stop) => !isRenamed(stop)));
+    const cancellations = this.#state.stops.filter(({ kind }) => kind === 'cancelled');
+    const first = cancellations.findIndex((stop) => later.has(stop));
+    return first < 0 ? part : { ...part, laterCancellations: cancellations.length - first };
   }
 
   /**

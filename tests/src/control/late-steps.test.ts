@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Step } from '../../../placement/index.ts';
-import { withCancellation } from '../../../placement/model/index.ts';
+import { stopsRenamed, withCancellation } from '../../../placement/model/index.ts';
 import type { HandState } from '../../support/fakes/hand-state.ts';
 import { layoutHeader } from '../../support/rows.ts';
 import { HandLeader, stepOf } from './hand-leader.ts';
@@ -56,16 +56,19 @@ describe.each(['stage', 'promote'] as const)('a late step %s', (step) => {
   });
 });
 
-it('a late layout counts the cancellations that it has not seen', async () => {
+it('a late layout counts the cancellations that it has not seen, but none that was only renamed', async () => {
   const l = new HandLeader();
   const cancel = (name: string) =>
     l.state.write((s) => s.setStops(withCancellation(s.stops, { scope: 'broker', name })));
+  l.state.stream('a', 1);
+  l.state.write((s) => s.setStops(withCancellation(s.stops, { scope: 'resource', name: 'stream:a' })));
   cancel('b1');
   l.needsLayout = true;
   l.layoutMs = 1_000;
   l.nextLayout = { decided: { header: layoutHeader(), answers: 0 } };
   l.term.passes.start();
   await l.advance(500);
+  l.state.write((s) => s.setStops(stopsRenamed(s.stops, { from: 'stream:a', to: 'stream:b' })));
   cancel('b2');
   await l.advance(600);
   expect(l.commands('layout')).toMatchObject([{ laterCancellations: 1 }]);
