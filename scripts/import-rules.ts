@@ -84,6 +84,7 @@ const LIGHT = [
   'src/protocol/admin.ts',
   'src/protocol/fields.ts',
   'src/protocol/link-text.ts',
+  'src/protocol/nodes.ts',
   'src/protocol/requests.ts',
   'src/command/names.ts',
 ];

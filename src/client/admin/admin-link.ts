@@ -4,7 +4,7 @@ import type { Connection, Net } from '../../platform/net/net.ts';
 import { CLOSE } from '../../platform/net/close-codes.ts';
 import { PendingCalls } from '../../platform/pending-calls.ts';
 import { messageOf } from '../../platform/thrown.ts';
-import { FOLLOW_NODES_HEADERS, type NodeList } from '../../protocol/index.ts';
+import { FOLLOW_NODES_HEADERS, type NodeList } from '../../protocol/nodes.ts';
 
 /** The largest answer that the client accepts, bytes: the export of a full state. */
 const MAX_ANSWER_BYTES = 512 * 1024 * 1024;

@@ -4,7 +4,7 @@ import { isDialable, isLoopback, parseAddress } from '../../platform/net/address
 import { CLOSE } from '../../platform/net/close-codes.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import { within } from '../../platform/waits.ts';
-import { GROUP_PATH, type NodeList } from '../../protocol/index.ts';
+import { GROUP_PATH, type NodeList } from '../../protocol/nodes.ts';
 import type { Connecting } from './connection-options.ts';
 
 /**
