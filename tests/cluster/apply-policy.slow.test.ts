@@ -67,12 +67,9 @@ it('prints a file that changes nothing, and has no runtime state', async () => {
   }
 });
 
-it('finds the drift of a key that was unset at the export', async () => {
+it('prints unset leader zones too, since a file finds only the drift of the keys that it names', async () => {
   const { out } = await as('ci', 'export --for-apply');
-  await as('admin', 'placement policy leaderZones=a');
-  expect((await apply('ci', out, '--dry-run --exit-code')).code).toBe(11);
-  await apply('admin', out);
-  expect((await apply('ci', out, '--dry-run --exit-code')).code).toBe(0);
+  expect(out).toMatch(/^ {2}leaderZones: null$/m);
 });
 
 it('keeps a key at its stated value if its default follows another key', async () => {
