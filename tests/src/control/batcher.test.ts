@@ -50,15 +50,13 @@ describe('commands for brokers', () => {
 
   it('have an entry each if they may rewrite many rows', async () => {
     const { sizes, run } = rig({ copies: 1_000 });
-    const ends = many
-      .slice(0, 30)
-      .map((_, n): Batchable => ({
-        type: 'setLifecycle',
-        broker: `b${n}`,
-        incarnation: 1,
-        lifecycle: 'down',
-        silentSinceMs: 0,
-      }));
+    const ends = many.slice(0, 30).map((_, n): Batchable => ({
+      type: 'setLifecycle',
+      broker: `b${n}`,
+      incarnation: 1,
+      lifecycle: 'down',
+      silentSinceMs: 0,
+    }));
     await run([...many.slice(0, 30), ...ends]);
     expect(sizes).toEqual(Array.from({ length: 60 }, () => 1));
   });
