@@ -77,6 +77,7 @@ interface Formed {
 
 async function form(world: SimWorld): Promise<Formed> {
   const machines = new Machines(world);
+  machines.network.passesHeaders = true;
   const platform = machines.begin('operator');
   const clientOf = (ids: readonly string[]): AdminClient =>
     new AdminClient({ ...platform, endpoints: ids.map((id) => `${id}:7401`) });

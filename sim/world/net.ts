@@ -1,5 +1,12 @@
 import { EvenkeelError } from '../../src/errors.ts';
-import type { Connection, ConnectOptions, Listener, ListenOptions, Net } from '../../src/platform/net/net.ts';
+import type {
+  Connection,
+  ConnectOptions,
+  Handshake,
+  Listener,
+  ListenOptions,
+  Net,
+} from '../../src/platform/net/net.ts';
 import { SilenceDetector, PING_EVERY_MS } from '../../src/platform/net/silence.ts';
 import { copyOf } from './bytes.ts';
 import type { SimRandom } from './random.ts';
@@ -75,6 +82,8 @@ export class SimNetwork {
   /** Bytes of all frames since the start, by sending host. */
   readonly sentBytes = new Map<string, number>();
   readonly tcpTimeoutMs = TCP_TIMEOUT_MS;
+  /** Whether a listener gets the headers of an upgrade. Only then do clients follow the nodes. */
+  passesHeaders = false;
   /** By sender, then by receiver. */
   readonly #links = new Map<string, Map<string, Link>>();
   readonly #bindings = new Map<string, Binding>();
@@ -313,6 +322,9 @@ export class SimNetwork {
         remoteAddress: address,
         maxPayloadBytes: attempt.options.maxPayloadBytes,
       });
+      const { headers = {} } = attempt.options;
+      if (this.passesHeaders)
+        far.handshake = { host: process.host, headers, encrypted: false, certificate: null };
       near.peer = far;
       near.hasDialed = true;
       far.peer = near;
@@ -394,6 +406,7 @@ type Frame =
 export class SimSocket implements Connection {
   readonly subprotocol: string;
   readonly remoteAddress: string;
+  handshake?: Handshake;
   onMessage: (data: string | Uint8Array) => void = () => {};
   onClose: (code: number, reason: string) => void = () => {};
   /** The other end. It is set once, when both ends exist. */

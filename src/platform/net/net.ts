@@ -143,7 +143,7 @@ export interface Listener {
 export interface Connection {
   readonly subprotocol: string;
   readonly remoteAddress: string;
-  /** Simulated connections have none. */
+  /** Simulated connections may have none. */
   readonly handshake?: Handshake;
   /** Bytes sent that the system has not taken yet. */
   readonly bufferedBytes: number;
