@@ -234,7 +234,8 @@ export const FEATURES = {
   },
   laterCancellations: {
     since: 11,
-    changes: '`laterCancellations` of a layout, which then ends only the cancellations that it has seen',
+    changes:
+      '`laterCancellations` of a layout, which then ends only the cancellations that it has seen. A repeated cancellation counts as a new one',
   },
 } as const satisfies Record<string, FeatureRow>;
 

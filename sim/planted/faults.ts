@@ -1155,6 +1155,20 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     ],
   },
   {
+    name: 'late-layout-ends-later-order',
+    fault: 'the layout for a lost broker ends a cancellation that was ordered while it was being made',
+    target: 'server',
+    seeds: 30,
+    only: 'lateOrders',
+    edits: [
+      {
+        file: 'src/control/passes/premises.ts',
+        find: 'return first < 0 ? part :',
+        replace: 'return first < Infinity ? part :',
+      },
+    ],
+  },
+  {
     name: 'late-steps-ignore-resources',
     fault: 'a late step is written although its resource has changed meanwhile',
     target: 'server',

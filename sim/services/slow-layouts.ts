@@ -1,4 +1,5 @@
 // Each layout takes virtual minutes, while workers come and go beside brokers that are being rebalanced.
+import type { LayoutHeader } from '../../placement/model/index.ts';
 import { joinCluster, type Worker } from '../../src/client/index.ts';
 import { InlinePlanner, type PlannerHost } from '../../src/control/index.ts';
 import { sleep } from '../../src/platform/waits.ts';
@@ -18,13 +19,15 @@ export function playSlowLayouts(world: SimWorld, seed: number): Promise<void> {
 }
 
 /** Returns a planner whose layouts are made at once and come late, so that they are as old as those of a real search. */
-export function withLateLayouts(layoutMs: () => number): NonNullable<StreamSite['nodes']['planner']> {
+export function withLateLayouts(
+  layoutMs: (header: LayoutHeader) => number,
+): NonNullable<StreamSite['nodes']['planner']> {
   return (state, _feed, clock): PlannerHost => {
     const host = new InlinePlanner(state);
     const layOut = host.layOut.bind(host);
     host.layOut = async (input) => {
       const open = await layOut(input);
-      if (open.summary.decided !== null) await sleep(clock, layoutMs());
+      if (open.summary.decided !== null) await sleep(clock, layoutMs(open.summary.decided.header));
       return open;
     };
     return host;

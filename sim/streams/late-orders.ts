@@ -29,7 +29,8 @@ function findBroken(state: StateView, before: AssignmentRow | null, row: Assignm
   }
   const isShort = row.replicas.length < resource.replicationFactor;
   if (before === null) return isShort ? 'it is placed with too few copies' : null;
-  if (before.move !== null) return null;
+  // A move by hand is a later order, so no pause stops it.
+  if (before.move !== null || row.move?.reason === 'operator') return null;
   const drops = row.replicas.length < before.replicas.length;
   if (drops && isShort) return 'it loses a copy that its factor wants';
   if ((drops || row.move !== null) && state.policy.paused) return 'it moves during a pause';
@@ -48,11 +49,16 @@ class LateOrders {
   readonly #site: StreamSite;
   readonly #random: SimRandom;
   #layoutMs = 0;
+  /** Whether the newest layout is for a lost broker. */
+  #isForLoss = false;
 
   constructor(world: SimWorld, random: SimRandom) {
     this.#random = random;
     this.#site = new StreamSite(world, drawSetting(random));
-    this.#site.nodes.planner = withLateLayouts(() => this.#layoutMs);
+    this.#site.nodes.planner = withLateLayouts(({ because }) => {
+      this.#isForLoss = because.some(({ event }) => event === 'broker_lost');
+      return this.#layoutMs;
+    });
   }
 
   async run(): Promise<void> {
@@ -73,10 +79,52 @@ class LateOrders {
       await world.pause(random.pick([0, 500, 5_000, 40_000]));
       this.#checkProgress(layout, world.nowMs - beganAtMs);
     }
+    await this.#orderAfterLoss();
     await admin.call('placement.resume');
     for (const order of [{ broker: 'b2' }, { resource: 'old' }]) await admin.call('placement.resume', order);
     await admin.call('placement.rebalance');
     await this.#untilLevel();
+  }
+
+  /** The layout for a lost broker ends cancellations, but it may change nothing that an operator has ordered since it began. */
+  async #orderAfterLoss(): Promise<void> {
+    const [site, random] = [this.#site, this.#random];
+    const { state } = site.nodes.node;
+    await site.admin.call('placement.policy.set', { restoreAfterMs: LONGEST_LAYOUT_MS });
+    await site.admin.call('placement.resume');
+    // The lost copies need a broker to go to.
+    for (const order of ['broker.uncordon', 'broker.undrain'] as const)
+      await site.admin.call(order, { id: 'b4' });
+    this.#layoutMs = LONGEST_LAYOUT_MS / 2;
+    await site.world.pause(2 * LONGEST_LAYOUT_MS);
+    const lost = state.assignments.get('stream:old/0')!.leader;
+    site.kill(lost);
+    await site.world.pause(LONGEST_LAYOUT_MS - 10_000);
+    // An order that is repeated later must outlast the layout too.
+    if (random.pick([false, true])) await site.admin.call('move.cancelAll', {});
+    if (!(await this.#within(3 * LONGEST_LAYOUT_MS, () => this.#isForLoss)))
+      throw new Error('no progress: no layout for the lost broker');
+    const [layout, seen] = [state.layout?.id, new Set(state.stops)];
+    for (let n = 0; n < 3; n++) await this.#give(random.pick(this.#orders()));
+    const scope = random.pick([{}, { broker: 'b2' }, { resource: 'old' }]);
+    await site.admin.call('move.cancelAll', scope);
+    const newest = state.stops.at(-1)!;
+    if (seen.has(newest)) throw new Error('a cancellation has left no trace');
+    const orders = (): string =>
+      JSON.stringify([
+        state.stops.filter((stop) => !seen.has(stop)),
+        state.policy,
+        [...state.brokers.values()].map(({ cordon, drain, weight }) => [cordon, drain, weight]),
+      ]);
+    const given = orders();
+    await this.#within(LONGEST_LAYOUT_MS, () => state.layout?.id !== layout);
+    if (orders() !== given) throw new Error(`a late layout changes the orders ${given} to ${orders()}`);
+    await site.start(lost);
+  }
+
+  async #within(ms: number, isSo: () => boolean): Promise<boolean> {
+    for (let leftMs = ms; leftMs > 0 && !isSo(); leftMs -= 1_000) await this.#site.world.pause(1_000);
+    return isSo();
   }
 
   /** For how long the current layout has been outdated, ms. */
@@ -115,6 +163,9 @@ class LateOrders {
       () => admin.call('placement.discard'),
       () => admin.call('move.cancelAll', scope),
       () => admin.call('move.cancel', { shard }),
+      () => admin.call('move.start', { shard, to: random.pick(BROKERS) }),
+      () => admin.call('broker.set', { id: 'b2', weight: random.pick([1, 2]) }),
+      () => admin.call('placement.policy.set', { settleMs: random.pick([0, 10_000]) }),
       () => admin.call('placement.status'),
     ];
   }

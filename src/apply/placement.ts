@@ -6,7 +6,6 @@ import {
   stepEvent,
   tooManyStops,
   withAim,
-  withCancellation,
   WITHOUT_LAYOUT,
   writeStep,
   type Assignment,
@@ -24,6 +23,7 @@ import type { AssignmentRow, ClusterState, Decision, Served } from '../state/ind
 import { cut, done, refuse, type Outcome, type Sliced } from './outcome.ts';
 import { resourceOf } from './resource.ts';
 import { keepsDrained, notingLapses, servedBefore } from './row.ts';
+import { stopsAfterCancelling } from './settings.ts';
 
 /** The steps that continue a move. They keep the decision that started the move. */
 const LATER_STEPS: readonly PlacementRow['step'][] = ['fence', 'cutOver', 'seat', 'drop', 'abandon'];
@@ -31,8 +31,7 @@ const LATER_STEPS: readonly PlacementRow['step'][] = ['fence', 'cutOver', 'seat'
 /** Writes the planned rows in order. Each is written unchanged or refused, and has its own result. */
 export function* placement(state: ClusterState, command: CommandOf<'placement'>): Sliced<Outcome> {
   const { cancels } = command;
-  const stops =
-    cancels === undefined ? null : withCancellation(state.stops, { scope: 'shard', name: cancels });
+  const stops = cancels === undefined ? null : stopsAfterCancelling(state, { scope: 'shard', name: cancels });
   const tooMany = stops && tooManyStops(stops);
   if (tooMany !== null) return refuse('limit_exceeded', tooMany);
   const results: RowResult[] = [];

@@ -5,6 +5,7 @@ import { done, refuse, type Outcome } from './outcome.ts';
 import {
   policyRow,
   tooManyStops,
+  isCancelled,
   withCancellation,
   withPause,
   type Policy,
@@ -61,7 +62,12 @@ export function setPause(state: ClusterState, command: CommandOf<'setPause'>): O
 
 /** Keeps the moves of a scope from starting. The Raft leader then ends those in flight. */
 export function cancelMoves(state: ClusterState, command: CommandOf<'cancelMoves'>): Outcome {
-  return setStops(state, command, withCancellation(state.stops, command));
+  return setStops(state, command, stopsAfterCancelling(state, command));
+}
+
+export function stopsAfterCancelling(state: ClusterState, scope: Scope): readonly Stop[] {
+  const addsNothing = isCancelled(state.stops, scope) && !hasFeature(state, 'laterCancellations');
+  return addsNothing ? state.stops : withCancellation(state.stops, scope);
 }
 
 /**

@@ -1,4 +1,4 @@
-import { compareShards, withCancellation } from '../../placement/model/index.ts';
+import { compareShards, isCancelled } from '../../placement/model/index.ts';
 import type { PlacementRow, RowResult } from '../command/index.ts';
 import type { CancelAllAnswer, CancelAllParams } from '../node/index.ts';
 import type { StateView } from '../state/index.ts';
@@ -23,8 +23,7 @@ export async function cancelAll(
   const before = state.revision;
   const { revision } = await leaderTerm.propose({ type: 'cancelMoves', ...scope }, request ?? undefined, by);
   // If this is a retry of a request whose cancellation has ended since, cancel nothing more.
-  const hasEnded = withCancellation(state.stops, scope) !== state.stops;
-  if (revision <= before && hasEnded) return { revision, cancelled: [], refused: [] };
+  if (revision <= before && !isCancelled(state.stops, scope)) return { revision, cancelled: [], refused: [] };
   const cancelled: string[] = [];
   for (let round = 1; ; round++) {
     const { steps, refused } = await leaderTerm.passes.ask('cancelAll', scope);

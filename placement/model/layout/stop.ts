@@ -89,16 +89,21 @@ export function withPause(stops: Stops, { scope, name, forMs, reason }: PauseCha
   ];
 }
 
+function covers(wider: Scope, { scope, name }: Scope): boolean {
+  return wider.scope === 'all' || (wider.scope === scope && wider.name === name);
+}
+
+export function isCancelled(stops: Stops, scope: Scope): boolean {
+  return stops.some((stop) => stop.kind === 'cancelled' && covers(stop, scope));
+}
+
 /**
- * Returns the stops with one more cancellation. A cancellation of all moves replaces every other
- * cancellation.
+ * Returns the stops with a new cancellation at their end, in place of those that it covers. A repeated order is thus as new
+ * as any other, and outlasts a layout that began before it.
  */
-export function withCancellation(stops: Stops, { scope, name }: Scope): Stops {
-  const covers = (stop: Stop): boolean =>
-    stop.scope === 'all' || (stop.scope === scope && stop.name === name);
-  if (stops.some((stop) => stop.kind === 'cancelled' && covers(stop))) return stops;
-  const others = without(stops, ({ kind }) => kind === 'cancelled' && scope === 'all');
-  return [...others, { kind: 'cancelled', scope, name, untilMs: null, reason: '' }];
+export function withCancellation(stops: Stops, order: Scope): Stops {
+  const others = without(stops, (stop) => stop.kind === 'cancelled' && covers(order, stop));
+  return [...others, { kind: 'cancelled', scope: order.scope, name: order.name, untilMs: null, reason: '' }];
 }
 
 /** Returns why a cluster cannot have all these stops, or `null`. */

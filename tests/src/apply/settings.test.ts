@@ -66,6 +66,17 @@ it('a layout for a lost broker spares the cancellations that came while it was b
   expect(h.state.stops).toMatchObject([{ kind: 'cancelled', name: 'b2' }, { kind: 'paused' }]);
 });
 
+it('from version 11, a repeated cancellation, and one that an older one covers, come last', () => {
+  for (const name of ['b1', 'b2', 'b1']) h.ok({ type: 'cancelMoves', scope: 'broker', name });
+  expect(h.state.stops.map(({ name }) => name)).toEqual(['b1', 'b2']);
+  h.ok({ type: 'raiseVersion', to: 11 });
+  h.ok({ type: 'cancelMoves', scope: 'broker', name: 'b1' });
+  expect(h.state.stops.map(({ name }) => name)).toEqual(['b2', 'b1']);
+  h.ok(ALL);
+  h.ok({ type: 'cancelMoves', scope: 'broker', name: 'b2' });
+  expect(h.state.stops.map(({ scope }) => scope)).toEqual(['all', 'broker']);
+});
+
 it('at their limit stops fit a snapshot, and only the cancellation of everything is added', () => {
   for (let i = 0; i < MAX_STOPS; i++) {
     h.create(`r${i}`);

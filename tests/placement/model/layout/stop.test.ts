@@ -27,14 +27,14 @@ it('a pause replaces or ends only the earlier pause of the same broker', () => {
   expect(withPause(stops, { ...change, name: 'b3', forMs: null }, 100)).toBe(stops);
 });
 
-it('a cancellation is listed once, beside pauses, and that of all moves stands for the others', () => {
+it('a cancellation is listed once, beside pauses, and that of all moves replaces the earlier ones', () => {
   const [b1, b2, all] = [cancelled('broker', 'b1'), cancelled('broker', 'b2'), cancelled('all')];
   const some = [b1, b2].reduce(withCancellation, [B1]);
   expect(some).toEqual([B1, b1, b2]);
-  expect(withCancellation(some, b1)).toBe(some);
+  expect(withCancellation(some, b1)).toEqual([B1, b2, b1]);
   const every = withCancellation(some, all);
   expect(every).toEqual([B1, all]);
-  expect(withCancellation(every, b1)).toBe(every);
+  expect(withCancellation(every, b1)).toEqual([B1, all, b1]);
 });
 
 it('a cancellation outlasts only the events that come with moving shards, a rename and new loads', () => {
