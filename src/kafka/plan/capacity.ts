@@ -56,6 +56,11 @@ export interface CapacityOptions {
   readonly onDisk?: ReadonlyMap<number, Sizes> | undefined;
 }
 
+/** The options, with the bytes on each broker before the plan. Those are empty without sizes. */
+interface Counted extends CapacityOptions {
+  readonly now: ReadonlyMap<number, number>;
+}
+
 /** The disk use, in bytes, of a broker that receives copies. */
 export interface DiskUse {
   readonly id: number;
@@ -92,20 +97,46 @@ export function checkCapacityOptions({ capacity, sizes }: CapacityOptions, { liv
 }
 
 /**
- * Simulates the brokers' disk use through the batches. It assumes the worst case, in which all new copies of
- * a batch are complete before any old one is deleted.
+ * Returns what a plan says about the disks.
  * @throws EvenkeelError `refused`, with the figures, if a copy would exceed a broker's limit, or an unknown one
  */
-export function checkedDiskUse(
+export function checkDisks(
+  listing: Listing,
+  { changes, batches }: { readonly changes: readonly Change[]; readonly batches: readonly Batch[] },
+  options: CapacityOptions,
+  brokers: Pick<Brokers, 'cordoned'>,
+): PlannedDisks {
+  const { sizes, onDisk } = options;
+  const now =
+    sizes === undefined ? new Map<number, number>() : bytesNow(partitionsOf(listing.topics), sizes, onDisk);
+  const counted = { ...options, now };
+  return {
+    disks: checkedDiskUse(listing, batches, counted, brokers),
+    fullest: fullestBrokers(changes, counted),
+    capacity: capacityOfRun(batches, counted),
+  };
+}
+
+export interface PlannedDisks {
+  /** The disk use of the brokers that receive copies. It is empty if no sizes were given. */
+  readonly disks: readonly DiskUse[];
+  readonly fullest: { readonly before: Fullest; readonly after: Fullest } | null;
+  /** The most bytes that the run may leave on each broker that `--capacity` covers. */
+  readonly capacity: ReadonlyMap<number, number>;
+}
+
+/**
+ * Simulates the brokers' disk use through the batches. It assumes the worst case, in which all new copies of
+ * a batch are complete before any old one is deleted.
+ */
+function checkedDiskUse(
   listing: Listing,
   batches: readonly Batch[],
-  options: CapacityOptions,
+  options: Counted,
   { cordoned }: Pick<Brokers, 'cordoned'>,
 ): DiskUse[] {
-  const { sizes, capacity, disks, onDisk } = options;
+  const { sizes, capacity, disks, onDisk, now } = options;
   if (sizes === undefined) return [];
-  const all = partitionsOf(listing.topics);
-  const now = bytesNow(all, sizes, onDisk);
   const bytes = new Map(now);
   const peaks = new Map<number, Pick<DiskUse, 'peak' | 'batch'>>();
   const unsized = new Set<string>();
@@ -192,13 +223,8 @@ function checkLimits(uses: readonly DiskUse[], batches: readonly Batch[], ending
  * Returns the limits that a run keeps to, for the brokers of the moves that `--capacity` covers. A broker that is above its
  * capacity already may return to today's bytes, or the plan could not be rolled back.
  */
-export function capacityOfRun(
-  listing: Listing,
-  batches: readonly Batch[],
-  { capacity, sizes, onDisk }: CapacityOptions,
-): Map<number, number> {
+function capacityOfRun(batches: readonly Batch[], { capacity, sizes, now }: Counted): Map<number, number> {
   if (capacity === undefined || sizes === undefined) return new Map();
-  const now = bytesNow(partitionsOf(listing.topics), sizes, onDisk);
   const changes = batches.flatMap((batch) => batch.changes);
   const ids = new Set(changes.flatMap(({ partition, to }) => [...partition.replicas, ...to]));
   return new Map(
@@ -224,7 +250,6 @@ function roomOn({ totalBytes, usableBytes }: Disk, mayUseReserve: boolean): numb
 function checkSizesAreKnown({ topics, isWhole }: Listing, sizes: Sizes, limited: readonly DiskUse[]): void {
   const ids = limited.map(({ id }) => id);
   if (ids.length === 0) return;
-  const all = partitionsOf(topics);
   const unsized = partitionsOf(topics.filter(({ leftAlone }) => leftAlone !== BEING_DELETED)).filter(
     (each) => !sizes.has(nameOf(each)) && each.replicas.some((id) => ids.includes(id)),
   );
@@ -235,8 +260,7 @@ function checkSizesAreKnown({ topics, isWhole }: Listing, sizes: Sizes, limited:
       `--capacity cannot be checked for ${brokersText(holders)}, since --log-dirs lacks partitions that are there: ${listed(unsized.map(nameOf))}. ${advice}`,
     );
   }
-  const names = new Set(all.map(nameOf));
-  if (isWhole === false && [...sizes.keys()].every((name) => names.has(name)))
+  if (isWhole === false && new Set(partitionsOf(topics).map(nameOf)).isSupersetOf(sizes))
     throw invalid(
       `--capacity cannot be checked, since both --topics and --log-dirs have only some topics. ${advice}`,
     );
@@ -258,14 +282,9 @@ export interface Fullest {
 }
 
 /** Returns the fullest broker before and after these changes, or `null` without sizes. */
-export function fullestBrokers(
-  listing: Listing,
-  changes: readonly Change[],
-  { sizes, onDisk }: CapacityOptions,
-): { readonly before: Fullest; readonly after: Fullest } | null {
-  if (sizes === undefined) return null;
-  const bytes = bytesNow(partitionsOf(listing.topics), sizes, onDisk);
-  if (bytes.size === 0) return null;
+function fullestBrokers(changes: readonly Change[], { sizes, now }: Counted): PlannedDisks['fullest'] {
+  if (sizes === undefined || now.size === 0) return null;
+  const bytes = new Map(now);
   const fullest = (): Fullest =>
     ascending(bytes.keys())
       .map((broker) => ({ broker, bytes: bytes.get(broker)! }))

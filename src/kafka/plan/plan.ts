@@ -28,14 +28,12 @@ import { policyOf, type Spending } from './planner.ts';
 import { judgeLostRacks } from './racks-lost.ts';
 import { checkScopeOptions, decideRepairScope, decideScope, type Scope, type ScopeOptions } from './scope.ts';
 import {
-  capacityOfRun,
   checkCapacityOptions,
-  checkedDiskUse,
-  fullestBrokers,
+  checkDisks,
   NOT_WRITTEN,
   Overfilled,
   type CapacityOptions,
-  type DiskUse,
+  type PlannedDisks,
 } from './capacity.ts';
 import type { RackOptions } from '../racks.ts';
 
@@ -58,7 +56,7 @@ const ONLY_REPAIRS: PlanOptions = {
 };
 
 /** A reassignment plan: the changes and batches that lead from a listing to a balanced cluster. */
-export interface Plan extends Omit<Arrangement, 'places'>, Measured, RackOptions {
+export interface Plan extends Omit<Arrangement, 'places'>, Measured, RackOptions, PlannedDisks {
   readonly listing: Listing;
   readonly brokers: Brokers;
   readonly scope: Scope;
@@ -69,11 +67,6 @@ export interface Plan extends Omit<Arrangement, 'places'>, Measured, RackOptions
   /** The partitions that change, sorted by topic and partition number. */
   readonly changes: readonly Change[];
   readonly batches: readonly Batch[];
-  /** The disk use of the brokers that receive copies. It is empty if no sizes were given. */
-  readonly disks: readonly DiskUse[];
-  readonly fullest: ReturnType<typeof fullestBrokers>;
-  /** The most bytes that the run may leave on each broker that `--capacity` covers. */
-  readonly capacity: ReadonlyMap<number, number>;
   /** Partitions that keep their replicas, but are not led by the preferred one. */
   readonly elections: readonly Partition[];
   /** Whether the racks are uneven, so that the other zone policy might give a different plan. */
@@ -190,9 +183,7 @@ function planScope(listing: Listing, brokers: Brokers, scope: Scope, options: Pl
     loadTolerance,
     changes,
     batches,
-    disks: checkedDiskUse(listing, batches, options, brokers),
-    fullest: fullestBrokers(listing, changes, options),
-    capacity: capacityOfRun(listing, batches, options),
+    ...checkDisks(listing, { changes, batches }, options, brokers),
     minInsyncReplicas: options.minInsyncReplicas,
     elections: [
       ...scope.movable.keys(),
