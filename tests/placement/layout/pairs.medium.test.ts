@@ -34,3 +34,14 @@ it.each([
     expect(fewestHeirs(rows)).toBe(heirs);
   },
 );
+
+it('the disk stage keeps most of the spread of pairs when brokers join', () => {
+  const resources = Array.from({ length: 300 }, (_, r) => ({ name: `r${r}`, shards: 4, factor: 3 }));
+  const { brokers } = cluster(racks('ABC'.repeat(4)), []);
+  const placed = place(cluster(racks('ABC'), resources)).end;
+  const assignments = placed.assignments.map((row, n) => ({ ...row, sizeBytes: 1e9 * (1 + ((n * 7) % 20)) }));
+  let rows: PlacementSnapshot = { ...placed, assignments };
+  for (const count of [6, 9, 12]) rows = place({ ...rows, brokers: brokers.slice(0, count) }).end;
+  const { shared, of } = measureLevels(rows).worstPair!;
+  expect(shared / of).toBeLessThan(0.29);
+});
