@@ -1,6 +1,6 @@
 /**
  * The seconds until every shard is served after brokers die or start, in clusters of several sizes.
- *   npm run bench -- outages [--shards 200,20000,100000] [--rounds 1] [--beside BUILT_CHECKOUT]
+ *   npm run bench -- outages [--shards 200,20000,100000] [--rounds 1] [--beside BUILT_CHECKOUT]…
  * Three nodes serve 30 brokers in three zones, with three copies of each shard. The brokers use `BrokerClient`, keep no records, and
  * confirm at once. Moves for balance wait for an approval, so the last rows count the hand-overs that would follow.
  * The CPU is that of the nodes and the brokers together. Nodes that restart need one election.
@@ -20,7 +20,7 @@ const { values } = parseArgs({
   options: {
     shards: { type: 'string', default: '200,20000,100000' },
     rounds: { type: 'string', default: '1' },
-    beside: { type: 'string' },
+    beside: { type: 'string', multiple: true, default: [] },
   },
 });
 
@@ -102,7 +102,10 @@ function spread(rounds: readonly number[]): string {
   return least === most ? `${middle}` : `${middle} (${least} to ${most})`;
 }
 
-const builds = { this: THIS_BUILD, ...(values.beside !== undefined && { beside: resolve(values.beside) }) };
+const builds = {
+  this: THIS_BUILD,
+  ...Object.fromEntries(values.beside.map((path) => [path, resolve(path)])),
+};
 for (const shards of values.shards.split(',').map(Number)) {
   const runs = new Map(Object.keys(builds).map((name) => [name, [] as Map<string, number>[]]));
   for (let round = 0; round < Number(values.rounds); round++)
