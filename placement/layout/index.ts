@@ -11,7 +11,7 @@ export { levelsOf, measureLevels } from './report/levels.ts';
 export { Pools } from './report/pools.ts';
 export { ShardTally } from './report/tally.ts';
 export { finish, mapInSteps, type Steps } from './steps.ts';
-export { explainPromotion, PLACED, reasons, type Reasons } from './report/reasons.ts';
+export { explainPromotion, PLACED, reasons, type Reasons, type Shown } from './report/reasons.ts';
 export {
   SHARE_ROLES,
   ShareTable,

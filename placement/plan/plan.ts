@@ -1,4 +1,4 @@
-import { measureLevels, reasons, type Reasons } from '../layout/index.ts';
+import { measureLevels, reasons, type Reasons, type Shown } from '../layout/index.ts';
 import {
   compareShards,
   stopText,
@@ -52,39 +52,45 @@ export function planCluster(
   measure = measureLevels,
 ): Plan {
   const pass = new Pass(cluster, snapshot.nowMs, reports);
-  return describe(pass, new Planner(cluster).run(pass), snapshot, measure);
+  return describe(pass, new Planner(cluster).run(pass), snapshot, { measure });
 }
 
 /**
  * Like `plan`, with what the cluster's planner remembers of its last layout. While that is current and no
  * event is pending, no layout is computed.
  */
-export function planKnowing(cluster: Cluster, nowMs: number, reports: Reports, memo: Memo | null): Plan {
+export function planKnowing(
+  cluster: Cluster,
+  nowMs: number,
+  reports: Reports,
+  memo: Memo | null,
+  shown: Shown = {},
+): Plan {
   const pass = new Pass(cluster, nowMs, reports);
   const planner = new Planner(cluster);
   if (cluster.facts.events.length === 0) planner.memo = memo;
-  return describe(pass, planner.run(pass), cluster.snapshotAt(nowMs), measureLevels);
+  return describe(pass, planner.run(pass), cluster.snapshotAt(nowMs), shown);
 }
 
 /** Like `plan`, for the current layout while the next one is computed. */
-export function standingPlan(cluster: Cluster, nowMs: number, reports: Reports): Plan {
+export function standingPlan(cluster: Cluster, nowMs: number, reports: Reports, shown: Shown = {}): Plan {
   const pass = new Pass(cluster, nowMs, reports);
   const run = new Planner(cluster).walk(pass, { last: null });
-  return describe(pass, run, cluster.snapshotAt(nowMs), measureLevels);
+  return describe(pass, run, cluster.snapshotAt(nowMs), shown);
 }
 
 function describe(
   pass: Pass,
   { result, queue, preview, explainer }: Run,
   snapshot: PlacementSnapshot,
-  measure: typeof measureLevels,
+  { measure = measureLevels, ...shown }: Shown & { readonly measure?: typeof measureLevels },
 ): Plan {
   const { decided, steps, findings, hold, pending, nextDeadlineMs } = result;
   const entries = [...pass.cluster.queue.lanes.flying, ...(preview?.queue ?? queue).list()];
   // A previewed layout is not decided yet, so all of its moves wait for the end of the settle time.
   const isPreviewed = preview !== null && preview.queue !== queue;
   const moves = entries.map((entry) =>
-    describeMove(pass, entry, { hold, isPreviewed, explainer: explainer() }),
+    describeMove(pass, entry, { hold, isPreviewed, explainer: explainer(), shown }),
   );
   const waiting = [
     ...pass.waiting.values(),
@@ -118,7 +124,8 @@ export function describeMove(
     hold,
     explainer,
     isPreviewed = false,
-  }: { hold: Hold | null; explainer: Pick<Reasons, 'why'>; isPreviewed?: boolean },
+    shown,
+  }: { hold: Hold | null; explainer: Pick<Reasons, 'why'>; isPreviewed?: boolean; shown?: Shown },
 ): PlannedMove {
   const stateOf = (): PlannedMove['state'] => {
     if (isInFlight(entry)) return 'in_flight';
@@ -140,7 +147,7 @@ export function describeMove(
   const stop = isInFlight(entry) ? undefined : pass.stopped.by(entry);
   if (stop !== undefined) pass.wait(row, stopWait(stop), stopText(stop));
   if (state === 'awaits_approval') pass.wait(row, state, WAITS[state]);
-  return Object.assign(move, { state, why: explainer.why(move) });
+  return Object.assign(move, { state, why: explainer.why(move, shown) });
 }
 
 /** Adds counts to the explanation of each placement and promotion. The counts are those after all placements. */

@@ -60,8 +60,8 @@ export function serveOperators(
     leaseMs: leaderTerm().lease().leaseMs,
     failoverMs: failoverMsAt(leaderTerm().nowMs(), timings, state),
   }));
-  node.serve('placement.plan', async () => {
-    const { value: plan, ...planning } = await leaderTerm().passes.reads.plan();
+  node.serve('placement.plan', async ({ omitRivals = false }) => {
+    const { value: plan, ...planning } = await leaderTerm().passes.reads.plan({ omitRivals });
     return { ...plan, ...planning };
   });
   node.serve('placement.price', async (intent) => leaderTerm().passes.ask('preview', intent));

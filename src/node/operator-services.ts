@@ -258,9 +258,9 @@ export interface OperatorServices {
   'placement.status': (params: NoParams) => Promise<PlacementStatus>;
   'placement.progress': (params: NoParams) => Promise<PlacementProgress>;
   /** `levels.leaders` leaves out the counts of zero. */
-  'placement.plan': (
-    params: NoParams,
-  ) => Promise<Plan & Pick<PlacementStatus, 'planningForMs' | 'postponed'> & { readonly revision: number }>;
+  'placement.plan': (params: {
+    readonly omitRivals?: boolean;
+  }) => Promise<Plan & Pick<PlacementStatus, 'planningForMs' | 'postponed'> & { readonly revision: number }>;
   'placement.price': (params: Intent) => Promise<Preview>;
   'cluster.concerns': (params: NoParams) => Promise<Concerns>;
   /** Cluster time, whole ms. */

@@ -44,3 +44,15 @@ it('does not repeat the findings of an earlier layout', () => {
   rows.facts = { ...rows.facts, layout: { ...layout, id: layout.id + 1 } };
   expect(planKnowing(rows, 0, NO_REPORTS, memo).conflicts).not.toBe(memo.findings.conflicts);
 });
+
+it('leaves out only the rivals of each move if asked to', () => {
+  const { rows } = planned();
+  rows.setBroker('b3', broker('b3', { zone: 'B' }));
+  const events = [{ cause: { event: 'broker_joined', broker: 'b3' }, atMs: 0, serial: 1 }];
+  rows.facts = { ...rows.facts, events };
+  const full = planKnowing(rows, 0, NO_REPORTS, null).moves;
+  expect(full.flatMap(({ why }) => why.rejected)).not.toEqual([]);
+  expect(planKnowing(rows, 0, NO_REPORTS, null, { omitRivals: true }).moves).toEqual(
+    full.map((move) => ({ ...move, why: { ...move.why, rejected: [], runnerUp: null } })),
+  );
+});

@@ -94,7 +94,7 @@ export const PAGES: Readonly<Record<string, readonly Call[]>> = {
   ],
   balance: [shares(160), shares(160, 'copies'), brokers],
   plan: [
-    ['placement.plan', { omitZeros: true }],
+    ['placement.plan', { omitZeros: true, omitRivals: true }],
     status,
     shares(8),
     shares(0, 'copies'),

@@ -22,7 +22,7 @@ import { Card, Empty, Loading, Page } from '../ui/parts.tsx';
 import { RoleNote } from '../ui/role-note.tsx';
 import { timeText } from '../ui/text.ts';
 
-export const PLAN = readOf('placement.plan', { omitZeros: true });
+export const PLAN = readOf('placement.plan', { omitZeros: true, omitRivals: true });
 const COMPARED = readOf('placement.shares', { limit: COMPARED_STREAMS });
 /** Without the plan itself, which only a small cluster reads ahead. */
 export const PLAN_READS = [PLACEMENT_STATUS, COMPARED, COPY_TOTALS, BROKERS, POLICY];

@@ -101,6 +101,12 @@ interface MoveEnds {
   readonly to: number;
 }
 
+/** How much of its explanations a plan shows. */
+export interface Shown {
+  /** Leaves out what speaks against other brokers, which is most of the work and the bytes of a large plan. */
+  readonly omitRivals?: boolean;
+}
+
 type Counts = Readonly<Record<MoveRole, Int32Array>>;
 
 /** Explains rows and moves with the counts of one snapshot, on demand, so that the log need not carry texts. */
@@ -126,7 +132,10 @@ export function reasonsByPart(
     parts.slice(1).flatMap(({ resources }, i) => resources.map((row) => [resourceKey(row), i + 1])),
   );
   const about = (shard: string): Reasons => reasonsOf(partOf.get(splitShard(shard).resource) ?? 0);
-  return { why: (move) => about(move.shard).why(move), place: (shard) => about(shard).place(shard) };
+  return {
+    why: (move, shown) => about(move.shard).why(move, shown),
+    place: (shard) => about(shard).place(shard),
+  };
 }
 
 /** The `Reasons` of one part of a cluster. */
@@ -156,12 +165,12 @@ export class PartReasons {
    * Explains a move: the rule behind it, the counts at both of its ends, and what speaks against other
    * brokers.
    */
-  why({ shard, role, reason, ...ids }: Asked): Why {
+  why({ shard, role, reason, from: fromId, to: toId }: Asked, { omitRivals = false }: Shown = {}): Why {
     const { shards, copies } = this.#cluster;
     const s = shards.findShardIndex(shard);
     if (s === NONE) return PLACED;
     const brokers = this.#cluster.pool(s);
-    const [from = NONE, to = NONE] = [ids.from, ids.to].map((id) => brokers.find(id ?? ''));
+    const [from = NONE, to = NONE] = [fromId, toId].map((id) => brokers.find(id ?? ''));
     const { counts, shares, totals, text: countsText } = this.#sharesOf(s, role);
     const text = reason === 'load' ? (b: number) => this.#carries(b) : countsText;
     const ends = [from, to].filter((b) => b !== NONE);
@@ -171,6 +180,10 @@ export class PartReasons {
     const sentence = (ofService ? RULES_OF_SERVICES[rule] : undefined) ?? RULES[rule];
     const ephemeral = shards.resource(s).durable || ofService ? [] : ['there is no log to copy'];
     const own = reason === 'load' ? [`its load is ${loadText(shards.rows[s]?.load ?? 0)}`] : [];
+    const detail = [sentence, ...own, ...ends.map((b) => `${brokers.id(b)} ${text(b)}`), ...ephemeral].join(
+      '; ',
+    );
+    if (omitRivals) return { rule, detail, rejected: [], runnerUp: null };
     // A failover, a hand-over for load and a drop can only choose among the shard's copies.
     const choosesAmongCopies = reason === 'failover' || reason === 'load' || to === NONE;
     const nearest = findNearestRivals(
@@ -181,7 +194,7 @@ export class PartReasons {
     );
     return {
       rule,
-      detail: [sentence, ...own, ...ends.map((b) => `${brokers.id(b)} ${text(b)}`), ...ephemeral].join('; '),
+      detail,
       rejected: nearest.map(({ b, bar }) => ({ broker: brokers.id(b), by: bar ?? text(b) })),
       runnerUp: to !== NONE && nearest[0]?.bar === null ? brokers.id(nearest[0].b) : null,
     };

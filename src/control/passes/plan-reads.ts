@@ -1,4 +1,4 @@
-import type { Explanation } from '../../../placement/plan/index.ts';
+import type { Explanation, Shown } from '../../../placement/plan/index.ts';
 import type { Plan, WaitingRow } from '../../../placement/model/index.ts';
 import type { Postponement } from '../../node/index.ts';
 import { within } from '../../platform/waits.ts';
@@ -23,7 +23,11 @@ export class PlanReads {
   readonly #layouts: Layouts;
   readonly #input: () => PlanInput;
   /** The plan that callers of `planNow` are waiting for. It stays current until the state changes after the planner has read it. */
-  #fullPlan: { readonly plan: Promise<FullPlan>; readonly isCurrent: () => boolean } | null = null;
+  #fullPlan: {
+    readonly plan: Promise<FullPlan>;
+    readonly isCurrent: () => boolean;
+    readonly shown: Shown;
+  } | null = null;
 
   constructor(options: PassesOptions, results: PassResults, layouts: Layouts, input: () => PlanInput) {
     this.#options = options;
@@ -37,14 +41,17 @@ export class PlanReads {
     return this.#answer(laidOut ?? (await this.#results.current('revision')));
   }
 
-  async plan(): Promise<Answer<FullPlan>> {
+  async plan(shown: Shown = {}): Promise<Answer<FullPlan>> {
     const { host, state } = this.#options;
     // A fresh plan needs a layout of its own, which would take the CPU that a postponement is meant to save.
     const isPostponed = this.#layouts.postponement !== null;
-    const fresh = isPostponed ? null : await this.#layouts.unlessLate(() => this.planNow());
+    const fresh = isPostponed ? null : await this.#layouts.unlessLate(() => this.planNow(shown));
     if (fresh !== null) return { value: fresh };
     const { value: revision, ...delay } = this.#answer(state.revision);
-    return { value: { revision, ...(await host.standingPlan(this.#input)) }, ...delay };
+    return {
+      value: { revision, ...(await host.standingPlan(() => ({ ...this.#input(), shown }))) },
+      ...delay,
+    };
   }
 
   /** Explains a shard by the stored layout, and adds what the last layout has found about the shard. */
@@ -71,18 +78,18 @@ export class PlanReads {
    * from. It writes nothing. Callers share a plan that is being made, unless that plan lacks a change from
    * before their call.
    */
-  async planNow(): Promise<FullPlan> {
+  async planNow(shown: Shown = {}): Promise<FullPlan> {
     const { state, host } = this.#options;
     const shared = this.#fullPlan;
-    if (shared?.isCurrent() === true) return shared.plan;
+    if (shared?.isCurrent() === true && shared.shown.omitRivals === shown.omitRivals) return shared.plan;
     let revision: number | undefined;
     const plan = host
       .fullPlan(() => {
         revision = state.revision;
-        return this.#input();
+        return { ...this.#input(), shown };
       })
       .then((made) => ({ ...made, revision: revision ?? state.revision }));
-    this.#fullPlan = { plan, isCurrent: () => revision === undefined || revision === state.revision };
+    this.#fullPlan = { plan, shown, isCurrent: () => revision === undefined || revision === state.revision };
     try {
       return await plan;
     } finally {

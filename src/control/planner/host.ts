@@ -1,6 +1,6 @@
 import { Cluster, Pass, type Facts } from '../../../placement/walk/index.ts';
 import { Planner } from '../../../placement/index.ts';
-import { plan, standingPlan, type Run } from '../../../placement/plan/index.ts';
+import { planKnowing, standingPlan, type Run } from '../../../placement/plan/index.ts';
 import type { AimRow, Plan, PlacementSnapshot, Step, WaitingRow } from '../../../placement/model/index.ts';
 import type { StateView } from '../../state/index.ts';
 import { summarizeLayout, summarizePass, type PlanSummary } from './plan-summary.ts';
@@ -101,13 +101,13 @@ export class InlinePlanner implements PlannerHost {
   }
 
   async fullPlan(input: () => PlanInput): Promise<Plan> {
-    const { nowMs, reports } = input();
-    return plan(takeSnapshot(this.#state, nowMs), reports);
+    const { nowMs, reports, shown } = input();
+    return planKnowing(new Cluster(takeSnapshot(this.#state, nowMs)), nowMs, reports, null, shown);
   }
 
   async standingPlan(input: () => PlanInput): Promise<Plan> {
-    const { nowMs, reports } = input();
-    return standingPlan(new Cluster(takeSnapshot(this.#state, nowMs)), nowMs, reports);
+    const { nowMs, reports, shown } = input();
+    return standingPlan(new Cluster(takeSnapshot(this.#state, nowMs)), nowMs, reports, shown);
   }
 
   async ask<K extends keyof PlannerSubjects>(

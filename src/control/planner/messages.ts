@@ -1,4 +1,4 @@
-import type { LayoutProgress } from '../../../placement/plan/index.ts';
+import type { LayoutProgress, Shown } from '../../../placement/plan/index.ts';
 import type {
   AimRow,
   Assignment,
@@ -27,6 +27,8 @@ export const COUNTS_PER_MESSAGE = 5_000;
 
 /** A planner's input besides the state. */
 export interface PlanInput {
+  /** Only a plan that is shown reads it. */
+  readonly shown?: Shown;
   /** Cluster time, whole ms. */
   readonly nowMs: number;
   readonly reports: Reports;

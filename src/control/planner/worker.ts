@@ -110,9 +110,11 @@ class PlannerThread {
         return this.#keep(run, summarizeLayout(run, this.#planner.memo!.last));
       }
       case 'fullPlan':
-        return this.#show(call, params, (...now) => planKnowing(...now, this.#planner.memo));
+        return this.#show(call, params, (...now) =>
+          planKnowing(...now, this.#planner.memo, params.input.shown),
+        );
       case 'standingPlan':
-        return this.#show(call, params, standingPlan);
+        return this.#show(call, params, (...now) => standingPlan(...now, params.input.shown));
       case 'question':
         return answerQuestion(this.#latest(params), params.input, params.question);
       case 'findings':

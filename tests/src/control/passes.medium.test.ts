@@ -235,5 +235,7 @@ describe('a pass that reads its plan in slices', () => {
     expect(made).toBe(2);
     await w.passes.reads.planNow();
     expect(made).toBe(3);
+    await Promise.all([w.passes.reads.planNow({ omitRivals: true }), w.passes.reads.planNow()]);
+    expect(made).toBe(5);
   });
 });

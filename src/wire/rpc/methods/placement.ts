@@ -251,6 +251,12 @@ const plan = defineRead({
       .boolean()
       .default(false)
       .describe('in `levels.leaders`, leave out the brokers that lead none of a resource'),
+    omitRivals: z
+      .boolean()
+      .default(false)
+      .describe(
+        'in `moves`, leave `why.rejected` empty and `why.runnerUp` null, which makes a large plan faster',
+      ),
   },
   answer: {
     layout: layoutSchema
@@ -313,9 +319,9 @@ const plan = defineRead({
     postponed: postponedSchema,
   },
   http: { verb: 'GET', path: '/placement/plan' },
-  async handler(context, { omitZeros }) {
+  async handler(context, { omitZeros, omitRivals }) {
     await context.admitLarge();
-    const plan = await context.askLeader('placement.plan', {});
+    const plan = await context.askLeader('placement.plan', { omitRivals });
     const count = new MoveCount();
     await inSlices(plan.moves, context.clock, (move) => count.add(move));
     return {
