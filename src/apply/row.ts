@@ -41,7 +41,8 @@ export function notingLapses<Row extends Assignment>(
   before: Assignment,
   keepsLog?: RewriteOptions['keepsLog'],
 ): Row {
-  if (!hasFeature(state, 'lapsedCopies')) return next;
+  const isWhole = next.lapsed === undefined && next.inSync.length === next.replicas.length;
+  if (isWhole || !hasFeature(state, 'lapsedCopies')) return next;
   const resource = state.resources.get(splitShard(next.shard).resource);
   return resource?.durable === true ? withLapses(next, before, resource.minInSync, keepsLog) : next;
 }

@@ -115,9 +115,10 @@ export class ShardMap<Value> implements ShardRows<Value> {
    * string would have to be hashed again.
    */
   #resourceOf(shard: string, slash: number): string {
-    const resource = shard.slice(0, slash);
-    if (resource !== this.#lastResource) this.#lastResource = resource;
-    return this.#lastResource;
+    const last = this.#lastResource;
+    return slash === last.length && shard.startsWith(last)
+      ? last
+      : (this.#lastResource = shard.slice(0, slash));
   }
 }
 
