@@ -34,11 +34,11 @@ const EXPORTS = {
     types: `
       ActiveShard AdminAnswer AdminArguments AdminClientOptions AdminMethod AdminParams AdminResult
       AnswerOf AppendOptions Appended Attempt Awaitable Broker BrokerAnswers BrokerClientHandlers BrokerClientOptions
-      BrokerLog BrokerOptions BrokerStorage BrokerView CallHandlers CallOptions
+      BrokerLog BrokerMetric BrokerOptions BrokerStorage BrokerView CallHandlers CallOptions
       CertificateMessage Clock CloseOptions Closed
       ConnectionOptions CopiesOptions Copy CopyAddress CopyAddressMessage CopyReportMessage CopyState
       CopyStatus DiscardMessage DiskHealth DiskSpace DroppedLog EpochStarts ErrorCode ExitOptions FailedCopy
-      Follower Following FoundLog GateOptions
+      Follower FollowerWaitMessage Following FoundLog GateOptions
       HistoryPosition IncomingShard Inventory InventoryResource KeptMessage
       KeyCall KeyShard KeyedState Lifecycle LinksMessage LoadReportMessage LocalCopy LogId LogStorage
       ManagedCopies MessageOf Move Net NewCopy NewShard NoteName OwnedShard Owner
@@ -46,7 +46,7 @@ const EXPORTS = {
       ReadResult Registration RequestCountsMessage RequestKey RequestRoute RequestShard ResourceOptions Router
       RouterOptions RunOptions RunningCheck SendOptions ServeOptions ServedShard ShardReportMessage
       ShardResult StateByKeyOptions StorageCheck StorageCheckOptions StoreCount StoredRecord Target Timer
-      TokenSource UnservedShard UpgradeOptions ViewUpdate WatchedAssignment WatchedBroker Work Worker
+      TokenSource TypicalTimeMessage UnservedShard UpgradeOptions ViewUpdate WatchedAssignment WatchedBroker Work Worker
       WorkerEvent WorkerMetric WorkerOptions WorkerState`,
   },
   './postgres': {

@@ -32,6 +32,8 @@ export type {
   LoadReportMessage,
   CertificateMessage,
   RequestCountsMessage,
+  FollowerWaitMessage,
+  TypicalTimeMessage,
   Registration,
   ShardReportMessage,
   ShardResult,
@@ -46,7 +48,8 @@ export type { ConnectionOptions } from './connecting/connection-options.ts';
 export { shardOf } from './keys.ts';
 export { ownerHeaders, type Owner } from './owner.ts';
 export { joinCluster, type Worker } from './worker/worker.ts';
-export type { WorkerEvent, WorkerMetric, WorkerState } from './worker/monitor.ts';
+export type { BrokerMetric, WorkerMetric } from './metrics.ts';
+export type { WorkerEvent, WorkerState } from './worker/monitor.ts';
 export type {
   ActiveShard,
   CallHandlers,

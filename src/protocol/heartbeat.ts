@@ -25,6 +25,7 @@ import {
   MAX_COPY_STATES,
   MAX_ERROR_CHARS,
   MAX_FAILED_HOPS,
+  MAX_FOLLOWER_WAITS,
   MAX_LINKS,
   MAX_UNSERVED_GROUPS,
   MAX_UNSERVED_SHARDS,
@@ -114,11 +115,35 @@ const links = message({
 /** What a broker has found when it connected to other brokers. A broker that sends this also makes checks. */
 export interface LinksMessage extends z.output<typeof links> {}
 
+const typicalTime = {
+  /** How many were measured. */
+  count: integer,
+  /** Their geometric mean. */
+  typicalMs: integer,
+};
+/** How long some waits have typically taken since the last heartbeat. */
+export interface TypicalTimeMessage {
+  readonly count: number;
+  readonly typicalMs: number;
+}
+
+/** How long the sender's appends have waited for a follower in sync, since the last heartbeat. */
+export interface FollowerWaitMessage extends TypicalTimeMessage {
+  readonly follower: string;
+}
+
+const followerWaits = list<FollowerWaitMessage>(message({ follower: string, ...typicalTime })).refine(
+  (waits) => waits.length <= MAX_FOLLOWER_WAITS,
+  rule(`must be at most ${MAX_FOLLOWER_WAITS} brokers`),
+);
+
 const requestCounts = message({
   /** How many requests the worker has run to their end. */
   ended: integer,
   /** How many of those requests threw, or ended with a status of 500 or more. */
   failed: integer,
+  /** How long requests and calls have taken until their answers began. */
+  time: optional<TypicalTimeMessage>(message(typicalTime)),
   /** How many hops the worker has received. */
   receivedHops: integer,
   /** Set until the process has received its first hop. */
@@ -221,6 +246,7 @@ export const heartbeat = message({
   links: optional<LinksMessage>(links),
   /** The brokers that lead shards of the sender, and whose connections to it have closed or fallen silent. */
   lostLeaders: optional(list(linkTarget.broker)),
+  followerWaits: optional(followerWaits),
   /** How long the broker's process was paused, if that has cost it its lease, ms. */
   stalledMs: optional(integer),
   requests: optional<RequestCountsMessage>(requestCounts),

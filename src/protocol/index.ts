@@ -9,3 +9,4 @@ export type * from './requests.ts';
 export { deadlineFor, DEFAULT_FAILOVER_MS } from './failover.ts';
 export { linkLines, shardLinkLines } from './link-text.ts';
 export { FOLLOW_NODES_HEADERS, GROUP_PATH, type NodeList } from './nodes.ts';
+export { TypicalTime } from './typical-time.ts';

@@ -10,6 +10,8 @@ export const MAX_UNSERVED_GROUPS = 32;
 export const MAX_ERROR_CHARS = 200;
 /** The most workers in `failedHops` of one heartbeat. */
 export const MAX_FAILED_HOPS = 32;
+/** The most brokers in `followerWaits` of one heartbeat. */
+export const MAX_FOLLOWER_WAITS = 64;
 /** The most brokers in each list of `LinksMessage`. */
 export const MAX_LINKS = 100;
 /** The form of a stamp. Clients treat it as opaque. */

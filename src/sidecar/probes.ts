@@ -1,5 +1,6 @@
 import { createServer, type Server } from 'node:http';
 import type { Worker } from '../client/index.ts';
+import { metricsText } from '../platform/text/prometheus.ts';
 
 type Probed = Pick<Worker, 'ready' | 'metrics'>;
 
@@ -15,8 +16,5 @@ function answerTo(path: string, worker: Probed | null): [status: number, text: s
   if (path === '/livez') return [200, 'ok'];
   if (path === '/readyz') return worker?.ready === true ? [200, 'ok'] : [503, 'not ready'];
   if (path !== '/metrics') return [404, 'this port serves only /livez, /readyz and /metrics'];
-  const lines = (worker?.metrics() ?? []).map(
-    ({ name, help, type, value }) => `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n${name} ${value}`,
-  );
-  return [200, lines.join('\n')];
+  return [200, metricsText(worker?.metrics() ?? [])];
 }

@@ -113,6 +113,7 @@ export class CopyBroker<C extends Copy> {
       gate: this.#gate,
       uncompared,
       standing,
+      onWaited: this.member.waits.note,
       questions: new DiscardQuestions(client, clock),
       onLeadership: (shard, leadership) => this.#noteLeadership(shard, leadership),
       onChange: (shard) => reporter.changed(shard),

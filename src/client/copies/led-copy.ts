@@ -6,7 +6,7 @@ import type { Clock } from '../../platform/clock.ts';
 import { ownValue } from '../../platform/encoding/own-value.ts';
 import type { ShardReportMessage, WatchedAssignment } from '../../protocol/index.ts';
 import { GoneFollowers, type Waiter } from '../replica/gone-followers.ts';
-import { InSyncSet } from '../replica/in-sync-set.ts';
+import { InSyncSet, type OnWaited } from '../replica/in-sync-set.ts';
 import type { Leadership } from '../replica/leadership.ts';
 import type { Opening } from '../replica/opening.ts';
 import type { Standing } from '../replica/resignation.ts';
@@ -35,6 +35,7 @@ interface Options {
   readonly handOverMs: number;
   /** Returns what the broker knows of the others. */
   readonly standing: () => Standing;
+  readonly onWaited?: OnWaited;
   /** Reads the clock, and returns whether the broker still has its lease. */
   readonly hasLease: () => boolean;
   /** Called when work has ended, so that the engine should be asked for its progress. */
@@ -76,7 +77,7 @@ export class LedCopy implements Leadership, Waiter {
   #isClosed = false;
 
   constructor({ before, ...options }: Options) {
-    const { self, row, clock, standing } = options;
+    const { self, row, clock, standing, onWaited } = options;
     const end = options.end + FIRST;
     this.#options = options;
     this.#gone = new GoneFollowers(clock);
@@ -85,7 +86,7 @@ export class LedCopy implements Leadership, Waiter {
     this.#shared = before === null ? 0 : before.#shared;
     this.#positions = before === null ? new FollowerPositions(options.source) : before.#positions;
     const earlier = before === null ? undefined : before.#set;
-    this.#set = new InSyncSet({ self, row, end, clock, standing, before: earlier });
+    this.#set = new InSyncSet({ self, row, end, clock, standing, onWaited, before: earlier });
   }
 
   get row(): WatchedAssignment {

@@ -2,6 +2,7 @@ import { MAX_STOPPING_MS } from '../../../placement/model/broker/shutdown.ts';
 import { createSystemRandom } from '../../platform/random.ts';
 import { resolveConnecting } from '../connecting/connection-options.ts';
 import { checkOptions, FLAG, required, TEXT, wholeNumber } from '../connecting/option-checks.ts';
+import type { BrokerMetric } from '../metrics.ts';
 import { createWarningLog } from '../replica/log.ts';
 import { Joining } from '../replica/membership.ts';
 import { checkWork } from '../worker/options.ts';
@@ -29,6 +30,8 @@ export interface ManagedCopies<C extends Copy> {
   shards(): { readonly shard: string; readonly epoch: number }[];
   /** Returns why the broker is not ready, or `null` if it has a lease and its copies are in sync. It suits a readiness probe. */
   whyNotReady(): string | null;
+  /** Returns the broker's figures for Prometheus, such as how long appends wait for each follower. */
+  metrics(): BrokerMetric[];
   /**
    * Hands the broker's leaderships over and closes its copies, for a restart. They stay assigned to it until it returns.
    *
@@ -89,6 +92,7 @@ export async function manageCopiesOn<C extends Copy>(
     },
     shards: () => broker.shards(),
     whyNotReady: () => broker.member.whyNotReady(),
+    metrics: () => broker.member.metrics(),
     async close(how = {}) {
       checkOptions('close', how, { timeoutMs: wholeNumber(0, MAX_STOPPING_MS) });
       await (closing ??= broker.close(how.timeoutMs));

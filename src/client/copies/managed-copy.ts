@@ -8,6 +8,7 @@ import { givingWay } from '../replica/in-sync-set.ts';
 import type { Leadership } from '../replica/leadership.ts';
 import type { BrokerLog } from '../replica/log.ts';
 import { Opening } from '../replica/opening.ts';
+import type { OnWaited } from '../replica/in-sync-set.ts';
 import type { Standing } from '../replica/resignation.ts';
 import type { UncomparedCopies } from '../replica/uncompared.ts';
 import type { BrokerClient } from '../session/broker-client.ts';
@@ -46,6 +47,7 @@ export interface CopyHost<C extends Copy> {
   readonly uncompared: UncomparedCopies;
   readonly questions: DiscardQuestions;
   readonly standing: () => Standing;
+  readonly onWaited: OnWaited;
   readonly open: (copy: NewCopy) => C | Promise<C>;
   readonly gate: Pick<Gate, 'open' | 'close'> | null;
   /** Called when a copy has begun or ceased to lead, or its leadership has a new row. */
@@ -379,6 +381,7 @@ export class ManagedCopy<C extends Copy> {
         source,
         before: this.#ledBefore,
         standing,
+        onWaited: this.#host.onWaited,
         handOverMs,
         hasLease: () => client.hasLease(),
         onWork: () => this.#stepSoon(),

@@ -196,6 +196,7 @@ export class BrokerParts {
       onLostChange: () => client.beatSoon(),
       askNodes: (onAnswer) => client.beatSoon(onAnswer),
       standing: member.standing,
+      onWaited: member.waits.note,
       incarnation: () => (client.isViewCurrent ? client.incarnation : null),
       onChange: (shard) => member.reporter.changed(shard),
       onOpened: (shard) => this.confirmer.opened(shard),

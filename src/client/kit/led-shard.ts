@@ -11,7 +11,7 @@ import { Followers } from './copy/followers.ts';
 import { Pacer } from './copy/pacer.ts';
 import type { SendToCopy } from './copy/protocol.ts';
 import type { GoneFollowers } from '../replica/gone-followers.ts';
-import { givingWay, InSyncSet } from '../replica/in-sync-set.ts';
+import { givingWay, InSyncSet, type OnWaited } from '../replica/in-sync-set.ts';
 import type { Leadership } from '../replica/leadership.ts';
 import { Opening } from '../replica/opening.ts';
 import { ReadRounds, type RoundHost } from './read-rounds.ts';
@@ -41,6 +41,7 @@ interface LedShardOptions extends Pick<Leader, 'log' | 'clock' | 'reads' | 'copy
   readonly check?: { readonly isRunning: boolean; hurry(): void } | undefined;
   /** Returns what the broker knows of the others. Without it, the leader never resigns. */
   readonly standing?: (() => Standing) | undefined;
+  readonly onWaited?: OnWaited | undefined;
   /** Without it, a follower that is gone has its whole lag. */
   readonly gone?: Pick<GoneFollowers, 'watch'> | undefined;
   /** Without it, only the copies can confirm the epoch for a read. */
@@ -128,6 +129,7 @@ export class LedShard implements Leadership {
       // only seems to lag, and needs time to show its log again.
       before: before === undefined || before.#isBehind ? undefined : before.#set,
       standing: options.standing,
+      onWaited: options.onWaited,
       onEvent: () => this.#answerWaiters(),
     });
     this.#pacer = new Pacer(clock);

@@ -20,6 +20,7 @@ import {
   type AppendOptions,
   type ReadResult,
 } from './data-api.ts';
+import type { BrokerMetric } from '../metrics.ts';
 import { dataHostFor } from './port/data-access.ts';
 import { BrokerPort } from './port/port.ts';
 import { MAX_RUNNING_READS } from './read-turns.ts';
@@ -132,6 +133,10 @@ export class ReplicatedBroker {
   async leave(options: { readonly drain: boolean }): Promise<void> {
     await this.#parts?.member.leave(options.drain);
     await this.stop();
+  }
+
+  metrics(): BrokerMetric[] {
+    return this.#parts?.member.metrics() ?? [];
   }
 
   /** The number of the broker's current registration, or `null` before the first. */

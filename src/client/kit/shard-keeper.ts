@@ -12,6 +12,7 @@ import { CopySink, type Cut } from './copy/sink.ts';
 import type { Discards } from './discards.ts';
 import { GoneFollowers } from '../replica/gone-followers.ts';
 import { LedShard } from './led-shard.ts';
+import type { OnWaited } from '../replica/in-sync-set.ts';
 import type { Standing } from '../replica/resignation.ts';
 import type { Catalog } from './storage/catalog.ts';
 import { LAST_RECORDS } from './storage/digest.ts';
@@ -58,6 +59,7 @@ export interface ShardKeeperOptions {
   readonly askNodes?: (onAnswer: () => void) => void;
   /** Returns what the broker knows of the others. Without it, its leaders never resign. */
   readonly standing?: () => Standing;
+  readonly onWaited?: OnWaited;
   /** Called when a shard may have something to report. */
   readonly onChange: (shard: string) => void;
   /** Called when a shard may be ready to be confirmed: it has opened, been compared, or got a new row. */
@@ -262,6 +264,7 @@ export class ShardKeeper {
         freeing: this.#options.freeing,
         check: this.#options.check,
         standing: this.#options.standing,
+        onWaited: this.#options.onWaited,
         gone: this.gone,
         askNodes: this.#options.askNodes,
         uncomparedForMs: () => this.#options.uncompared?.forMs(shard) ?? null,

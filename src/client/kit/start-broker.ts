@@ -5,6 +5,7 @@ import { resolveConnecting } from '../connecting/connection-options.ts';
 import { checkOptions, FLAG, wholeNumber } from '../connecting/option-checks.ts';
 import type { Appended, AppendOptions, ReadResult } from './data-api.ts';
 import { checkAppendOptions, checkBrokerOptions, type BrokerOptions } from './options.ts';
+import type { BrokerMetric } from '../metrics.ts';
 import { createWarningLog } from '../replica/log.ts';
 import { Joining } from '../replica/membership.ts';
 import type { LocalCopy } from './broker-options.ts';
@@ -24,6 +25,8 @@ export interface Broker {
    * are still moving to it do not count. It does no I/O, so it suits a readiness probe.
    */
   whyNotReady(): string | null;
+  /** Returns the broker's figures for Prometheus, such as how long appends wait for each follower. */
+  metrics(): BrokerMetric[];
   /**
    * Appends 1 to 1,000 records of at most 1 MiB each. It resolves once every copy in sync has synced them. Appends to one
    * shard are stored in the order of the calls, and wait in memory while the shard is busy.
@@ -113,6 +116,7 @@ export async function startBroker(options: BrokerOptions): Promise<Broker> {
     }),
     shards: () => broker.shards(),
     whyNotReady: () => broker.whyNotReady(),
+    metrics: () => broker.metrics(),
     async append(shard, payloads, how) {
       if (how !== undefined) checkAppendOptions(how);
       return broker.append(shard, payloads, how);

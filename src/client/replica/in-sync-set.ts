@@ -6,6 +6,7 @@ import type { WatchedAssignment } from '../../protocol/index.ts';
 import { appendRefusal } from '../session/min-in-sync.ts';
 import {
   afterEvent,
+  endedWaitMs,
   isWhole,
   lagMs,
   mayLeaveAtOnce,
@@ -21,6 +22,8 @@ import { listHeirs, type Standing } from './resignation.ts';
 /** A connected copy that lags by less than this evidently reaches its leader, ms. */
 const KEEPS_UP_MS = 2_000;
 
+export type OnWaited = (follower: string, ms: number) => void;
+
 interface Options {
   readonly self: string;
   readonly row: WatchedAssignment;
@@ -31,6 +34,8 @@ interface Options {
   readonly before: InSyncSet | undefined;
   /** Returns what the broker knows of the others. Without it, the leader never resigns. */
   readonly standing: (() => Standing) | undefined;
+  /** Called with a sample of how long appends have waited for a follower. */
+  readonly onWaited?: OnWaited | undefined;
   /** Called after each event, which may let appends be answered. */
   readonly onEvent?: () => void;
 }
@@ -117,6 +122,10 @@ export class InSyncSet {
   }
 
   take(event: InSyncEvent): void {
+    if (event.type === 'acked' || event.type === 'attached') {
+      const ms = endedWaitMs(this.#state, event);
+      if (ms !== null) this.#options.onWaited?.(event.copy, ms);
+    }
     this.#state = afterEvent(this.#state, event);
     this.#options.onEvent?.();
   }

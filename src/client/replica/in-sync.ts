@@ -202,6 +202,19 @@ export function lagMs({ copies }: InSyncState, copy: string, nowMs: number): num
   return lack === null ? 0 : nowMs - lack.sinceMs;
 }
 
+/**
+ * Returns how long an append has waited for a copy in sync, if the copy's new offset ends that wait, and else `null`. The wait
+ * for a copy that has only now connected says nothing about its speed.
+ */
+export function endedWaitMs(
+  state: InSyncState,
+  { copy, end, nowMs }: { readonly copy: string; readonly end: number; readonly nowMs: number },
+): number | null {
+  const known = state.copies.get(copy);
+  if (known?.isAttached !== true || known.lack === null || end < known.lack.until) return null;
+  return known.lack.hadGrace === true || !state.row.inSync.includes(copy) ? null : lagMs(state, copy, nowMs);
+}
+
 /** Whether the copy is connected and has every record. */
 export function isWhole(state: InSyncState, copy: string): boolean {
   if (copy === state.self) return true;

@@ -8,6 +8,7 @@ import { firstOf } from '../../platform/text/lists.ts';
 import { sleep } from '../../platform/waits.ts';
 import type { BrokerAnswers } from '../../protocol/index.ts';
 import type { Connecting } from '../connecting/connection-options.ts';
+import type { BrokerMetric } from '../metrics.ts';
 import type { BrokerClientOptions } from '../session/broker-client-options.ts';
 import { BrokerClient } from '../session/broker-client.ts';
 import type { ViewUpdate } from '../session/broker-view.ts';
@@ -15,6 +16,7 @@ import { LoadReporter, type MeasuredShard } from '../session/load-reporter.ts';
 import { AwakeClock } from './awake-clock.ts';
 import { Confirmer } from './confirmer.ts';
 import { CopyReporter, type PositionOf } from './copy-reporter.ts';
+import { FollowerWaits } from './follower-waits.ts';
 import type { Leadership } from './leadership.ts';
 import { LinkChecks, type Prober } from './link-checks.ts';
 import type { BrokerLog } from './log.ts';
@@ -92,6 +94,7 @@ export class Member<L extends Leadership> {
   readonly confirmer: Confirmer;
   readonly loads: LoadReporter;
   readonly links: LinkChecks;
+  readonly waits = new FollowerWaits();
   readonly #options: MemberOptions;
   readonly #layer: Layer;
   readonly #copyReporter: CopyReporter;
@@ -152,6 +155,30 @@ export class Member<L extends Leadership> {
     if (!client.isViewCurrent) return 'the broker does not know its shards yet';
     const behind = rows.filter(({ inSync, move }) => !inSync.includes(id) && move?.to !== id);
     return behind.length === 0 ? null : `copies not in sync: ${behind.length} of ${rows.length}`;
+  }
+
+  metrics(): BrokerMetric[] {
+    const rows = [...this.client.view.assignments.values()];
+    const gauges = [
+      ['has_lease', '1 while the broker has a lease, else 0', Number(this.client.hasLease())],
+      ['leaderships', 'Shards that the broker leads', this.led.size],
+      ['copies', 'Copies that are assigned to the broker', rows.length],
+      [
+        'copies_in_sync',
+        'Those of its copies that are in sync',
+        rows.filter(({ inSync }) => inSync.includes(this.#options.id)).length,
+      ],
+    ] as const;
+    return [
+      ...gauges.map(([name, help, value]): BrokerMetric => ({
+        name: `evenkeel_replica_${name}`,
+        help,
+        type: 'gauge',
+        labels: {},
+        value,
+      })),
+      ...this.waits.metrics(),
+    ];
   }
 
   /** Hands the leaderships over, and ends the lease. Returns an error for each wait that it has given up. */
@@ -246,6 +273,7 @@ export class Member<L extends Leadership> {
       registration: { id, addresses, ...settingsOf(settings), ...(labels && { labels }) },
       store: adaptStoreCount(store, layer.restoring),
       links: () => this.links.report(),
+      followerWaits: () => this.waits.take(),
       handlers: {
         onRegistered: (incarnation, resumed) => {
           log.info({ incarnation, resumed }, 'registered');

@@ -6,6 +6,7 @@ import type {
   KeyLoadsMessage,
   LinksMessage,
   RequestCountsMessage,
+  FollowerWaitMessage,
   StoreCheckMessage,
   UnsavedMessage,
   AlarmsMessage,
@@ -73,6 +74,8 @@ export interface BrokerClientOptions extends ConnectionOptions {
   readonly certificate?: (() => CertificateMessage | null) | undefined;
   /** Called before each heartbeat. Returns what the broker has found when it connected to other brokers. */
   readonly links?: (() => LinksMessage) | undefined;
+  /** Called before each heartbeat. Returns how long appends have waited for each follower since the last call, for at most 64. */
+  readonly followerWaits?: (() => readonly FollowerWaitMessage[]) | undefined;
   /**
    * Called before each heartbeat of a worker. Returns the requests that the worker has counted since the last
    * call.
@@ -116,6 +119,7 @@ export const BROKER_CLIENT_RULES: Rules<BrokerClientOptions> = {
   checking: FUNCTION,
   certificate: FUNCTION,
   links: FUNCTION,
+  followerWaits: FUNCTION,
   requests: FUNCTION,
   keyLoads: FUNCTION,
   storeCheck: FUNCTION,

@@ -485,10 +485,14 @@ function lostFields(lostLeaders: readonly string[]): object {
   return lostLeaders.length === 0 ? {} : { lostLeaders };
 }
 
-function vitalFields(given: Pick<BrokerClientOptions, 'diskSpace' | 'certificate' | 'checking'>): object {
+function vitalFields(
+  given: Pick<BrokerClientOptions, 'diskSpace' | 'certificate' | 'checking' | 'followerWaits'>,
+): object {
   const diskSpace = given.diskSpace?.();
   const certificate = given.certificate?.();
+  const followerWaits = given.followerWaits?.() ?? [];
   return {
+    ...(followerWaits.length > 0 && { followerWaits }),
     ...(diskSpace && { diskSpace }),
     ...(certificate && { certificate }),
     ...(given.checking?.() === true && { checking: true }),

@@ -1,10 +1,11 @@
 import { EvenkeelError } from '../../errors.ts';
 import { counted } from '../../platform/text/counted.ts';
 import { describeThrown } from '../../platform/thrown.ts';
+import type { WorkerMetric } from '../metrics.ts';
 import type { PendingSaves, UnsavedKey } from './keys/key-scope.ts';
 import { errorLineOf } from '../session/unserved-report.ts';
 import { keyText } from './keys/key-text.ts';
-import { RequestCounts } from './request-counts.ts';
+import { RequestCounts, type RequestOutcome } from './request-counts.ts';
 import { STORE_HELP, StoreRecord } from './store-record.ts';
 
 /**
@@ -37,20 +38,18 @@ export type WorkerEvent<Name extends string = string> =
       readonly durationMs: number;
     };
 
-/** One figure of a worker. `name` and `help` follow the conventions of Prometheus. */
-export interface WorkerMetric {
-  readonly name: string;
-  readonly help: string;
-  readonly type: 'counter' | 'gauge';
-  readonly value: number;
-}
-
 /** The help text of each metric, keyed by its name without the prefix. A counter's name ends in `_total`. */
 const HELP = {
   has_lease: '1 while the worker has a lease, else 0',
   shards: 'Shards that the worker owns',
   requests_in_flight: 'Requests and calls whose work is under way on this worker',
   requests_total: 'Requests and calls whose work has begun on this worker',
+  requests_completed_total: 'Requests and calls whose work has ended on this worker',
+  request_failures_total:
+    'Completed requests and calls that threw, got a status of 500 or more, or were not answered in time',
+  request_duration_seconds_total: 'Time from the beginning of their work until their answers began',
+  request_wait_seconds_total:
+    'Time for which requests and calls have waited for a shard that was moving or starting',
   requests_refused_total: 'Requests and calls for a shard that the worker did not own',
   shards_acquired_total: 'Times that the worker began to own a shard',
   shards_released_total: 'Times that the worker was done with a shard',
@@ -96,6 +95,10 @@ export class WorkerMonitor<Name extends string> {
   readonly #counts: Record<Exclude<keyof typeof HELP, keyof Gauges | keyof typeof STORE_HELP>, number> = {
     requests_in_flight: 0,
     requests_total: 0,
+    requests_completed_total: 0,
+    request_failures_total: 0,
+    request_duration_seconds_total: 0,
+    request_wait_seconds_total: 0,
     requests_refused_total: 0,
     shards_acquired_total: 0,
     shards_released_total: 0,
@@ -174,6 +177,19 @@ export class WorkerMonitor<Name extends string> {
 
   requestEnded(): void {
     this.#counts.requests_in_flight--;
+  }
+
+  /** @param tookMs The time until the answer began. A streamed answer may go on for much longer. */
+  requestCompleted(outcome: RequestOutcome, tookMs: number): void {
+    if (outcome === 'skipped') return;
+    this.requests.requestEnded(outcome, tookMs);
+    this.#counts.requests_completed_total++;
+    this.#counts.request_duration_seconds_total += tookMs / 1_000;
+    if (outcome !== 'succeeded') this.#counts.request_failures_total++;
+  }
+
+  requestWaited(ms: number): void {
+    this.#counts.request_wait_seconds_total += ms / 1_000;
   }
 
   requestRefused(): void {

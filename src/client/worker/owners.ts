@@ -2,6 +2,7 @@ import { EvenkeelError } from '../../errors.ts';
 import { Bag } from '../../platform/bag.ts';
 import { createSystemRandom } from '../../platform/random.ts';
 import { unawaited } from '../../platform/unawaited.ts';
+import { mayHaveBegun } from '../begun.ts';
 import { MAX_TRUSTED } from '../http/hop-keys.ts';
 import { parseOrigin, type Origin } from '../http/worker-address.ts';
 import { parseResource } from '../keys.ts';
@@ -38,7 +39,7 @@ type Session = Pick<WorkerSession<string, unknown>, 'connecting' | 'state' | 'st
   readonly options: Pick<WorkerSession<string, unknown>['options'], 'id' | 'address' | 'random'> & {
     readonly resources: object;
   };
-  readonly monitor: { report(error: EvenkeelError): void };
+  readonly monitor: { report(error: EvenkeelError): void; requestWaited(ms: number): void };
 };
 
 /** Finds the owners of keys for a worker's requests and calls, and tries them until one accepts. */
@@ -117,10 +118,21 @@ export class Owners {
       // process has ended.
       needsWorker: () => this.#session.state === 'stopped',
     });
+    const { connecting, monitor } = this.#session;
+    const beganAtMs = connecting.clock.now();
+    // Everything before the attempt that succeeds is a wait for the shard.
+    let attemptedAtMs: number | null = null;
     this.#sending++;
     try {
-      return await sending.run(attempt);
+      return await sending.run((target) => {
+        attemptedAtMs = connecting.clock.now();
+        return attempt(target);
+      });
+    } catch (error) {
+      if (!mayHaveBegun(error)) attemptedAtMs = null;
+      throw error;
     } finally {
+      monitor.requestWaited((attemptedAtMs ?? connecting.clock.now()) - beganAtMs);
       this.#sending--;
       this.#closeIfDone();
     }

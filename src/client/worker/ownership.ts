@@ -222,19 +222,28 @@ export class Ownership<Name extends string, State> implements RequestScope {
     work: ScopedWork<Name, State, T>,
     { ticket, isOutside }: Admission,
   ): Promise<Outcome<T> | null> {
-    if (this.#phase === 'activating') await new Promise<void>((resolve) => this.#waiting.push(resolve));
-    for (let held; (held = this.#isAwaited(ticket) ? null : this.work.admit(key));) await held;
+    const { monitor, clock } = this.#host;
+    const arrivedAtMs = clock.now();
+    let beganAtMs = arrivedAtMs;
+    if (this.#phase === 'activating') {
+      await new Promise<void>((resolve) => this.#waiting.push(resolve));
+      beganAtMs = clock.now();
+    }
+    for (let held; (held = this.#isAwaited(ticket) ? null : this.work.admit(key)); beganAtMs = clock.now())
+      await held;
+    monitor.requestWaited(beganAtMs - arrivedAtMs);
     const { isClosed } = this.work;
     if (isClosed && isOutside === true) return null;
     if (!(this.isActive || this.takes(ticket)) || !this.#host.confirmRight()) return null;
-    const { monitor } = this.#host;
     const release = this.hold();
     const keys = this.#keyScope;
     let isCounted = false;
+    let answeredAtMs: number | undefined;
+    const noteAnswer = (): void => void (answeredAtMs ??= clock.now());
     const count = (answer: RequestOutcome): void => {
       if (isCounted) return;
       isCounted = true;
-      monitor.requests.requestEnded(answer);
+      monitor.requestCompleted(answer, (answeredAtMs ?? clock.now()) - beganAtMs);
       keys?.host.loads.answered(key, answer);
     };
     const job = this.work.begin(isClosed ? this.#isAwaited(ticket) : !this.#tickets.isInBackground);
@@ -243,7 +252,7 @@ export class Ownership<Name extends string, State> implements RequestScope {
     monitor.requestBegan();
     keys?.countRequest(key, 1);
     try {
-      const running = { scope: this, fenced: this.shard.signal, letGo, count, usesOfKey };
+      const running = { scope: this, fenced: this.shard.signal, letGo, noteAnswer, count, usesOfKey };
       const value = await this.#tickets.run(ticket, () => work(this.#forRequest(key, job), running), job);
       count('succeeded');
       this.checkLease();

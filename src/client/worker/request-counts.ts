@@ -1,4 +1,4 @@
-import { MAX_FAILED_HOPS, type RequestCountsMessage } from '../../protocol/index.ts';
+import { MAX_FAILED_HOPS, TypicalTime, type RequestCountsMessage } from '../../protocol/index.ts';
 
 /**
  * What became of a request.
@@ -14,8 +14,10 @@ export class RequestCounts {
   /** The failed attempts to forward a request, counted for each owner. */
   readonly #failedHops = new Map<string, number>();
   #wasReached = false;
+  #time = new TypicalTime();
 
-  requestEnded(outcome: RequestOutcome): void {
+  requestEnded(outcome: RequestOutcome, tookMs?: number): void {
+    if (tookMs !== undefined) this.#time.add(tookMs);
     if (outcome !== 'skipped') this.#counts.ended++;
     if (outcome === 'failed' || outcome === 'thrown') this.#counts.failed++;
   }
@@ -33,13 +35,16 @@ export class RequestCounts {
   /** Returns the counts, and begins again at zero. */
   take(): RequestCountsMessage {
     const failedHops = Array.from(this.#failedHops, ([to, count]) => ({ to, count }));
+    const time = this.#time.read();
     const message = {
       ...this.#counts,
+      ...(time && { time }),
       ...(!this.#wasReached && { neverReached: true as const }),
       ...(failedHops.length > 0 && { failedHops }),
     };
     this.#counts = { ended: 0, failed: 0, receivedHops: 0 };
     this.#failedHops.clear();
+    this.#time = new TypicalTime();
     return message;
   }
 }

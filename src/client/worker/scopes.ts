@@ -49,6 +49,8 @@ export interface RunningRequest {
   readonly fenced: AbortSignal;
   /** Says that no move needs to wait for the request, since it ends at the fence, or goes on without the shard. */
   readonly letGo: () => void;
+  /** Says that the answer begins. The request's measured time ends there. */
+  readonly noteAnswer: () => void;
   /**
    * Records the request's outcome for the next heartbeat. Only the first call counts, and the end of the work
    * makes such a call itself.

@@ -16,7 +16,8 @@ import type { Owner } from '../owner.ts';
 import { LEASE_RESERVE } from '../session/lease.ts';
 import { LoadReporter } from '../session/load-reporter.ts';
 import { statesNonExclusive } from './exclusivity.ts';
-import { WorkerMonitor, type WorkerMetric, type WorkerState } from './monitor.ts';
+import type { WorkerMetric } from '../metrics.ts';
+import { WorkerMonitor, type WorkerState } from './monitor.ts';
 import {
   checkedResources,
   checkWork,

@@ -60,7 +60,7 @@ export function addBrokerRun(noun: CliCommand, environment: CliEnvironment): voi
     )
     .option(
       '--probe-listen <host:port>',
-      'address for /livez and /readyz; the broker is ready while it has a lease and its copies are in sync',
+      'address for /livez, /readyz and /metrics; the broker is ready while it has a lease and its copies are in sync',
       parseProbeAddress,
     )
     .option('--tls-dir <dir>', 'directory with ca.crt, tls.crt and tls.key, for mutual TLS at --listen')

@@ -148,6 +148,28 @@ describe('a worker', () => {
     );
   });
 
+  it('counts the failures and the time of requests, and their wait for a shard that starts', async () => {
+    const world = await ServiceWorld.start();
+    const activation = new Latch();
+    activation.block();
+    let isActivating = false;
+    const w1 = await world.worker('w1', {
+      resources,
+      onActivate: () => ((isActivating = true), activation.pass()),
+    });
+    await world.until('the activation', () => isActivating);
+    const slow = w1.run('jobs', 'a', () => sleep(w1.process.clock, 2_000));
+    await world.advance(300);
+    activation.release();
+    await world.outcome(slow);
+    await expect(
+      world.outcome(w1.run('jobs', 'a', () => Promise.reject(new Error('a bug')))),
+    ).rejects.toThrow('a bug');
+    expect([metric(w1, 'requests_completed_total'), metric(w1, 'request_failures_total')]).toEqual([2, 1]);
+    expect(metric(w1, 'request_duration_seconds_total')).toBeCloseTo(2, 1);
+    expect(metric(w1, 'request_wait_seconds_total')).toBeCloseTo(0.3, 1);
+  });
+
   it('has stopped, with the cause, once another process has replaced it', async () => {
     const world = await ServiceWorld.start();
     const first = await world.worker('w1');
