@@ -2,6 +2,7 @@ export * from './broker/broker.ts';
 export * from './broker/damping.ts';
 export * from './broker/eligibility.ts';
 export * from './broker/eviction.ts';
+export * from './broker/follower-waits.ts';
 export * from './broker/label-index.ts';
 export * from './broker/modes.ts';
 export * from './broker/overrides.ts';

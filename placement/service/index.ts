@@ -6,6 +6,7 @@ export * from './failed-keys.ts';
 export * from './failing-key-loads.ts';
 export * from './failing-requests.ts';
 export * from './failing-saves.ts';
+export * from './outliers.ts';
 export * from './services.ts';
 export * from './spare.ts';
 export * from './tiers.ts';

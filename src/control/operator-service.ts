@@ -1,3 +1,4 @@
+import { findOutliers } from '../../placement/service/index.ts';
 import {
   assignmentRow,
   isServing,
@@ -133,7 +134,9 @@ function concerns(leaderTerm: LeaderTerm, state: StateView, timings: BrokerTimin
   const waitingToStop = leaderTerm.delayedStops.waiting;
   const leaseless = leaderTerm.leases.leaseless.list();
   const doubles = leaderTerm.registrations.doubles.list();
+  const followerWaits = leaderTerm.reports.waits.list(leaderTerm.nowMs());
   return {
+    ...(followerWaits.length > 0 && { followerWaits }),
     ...(leaseless.length > 0 && { leaseless }),
     ...(doubles.length > 0 && { doubles }),
     ...(vitals.length > 0 && { vitals }),
@@ -306,11 +309,20 @@ async function abandon(
 /** Returns what this leader has heard of the brokers that should be running. */
 function brokerContacts(leaderTerm: LeaderTerm, state: StateView): BrokerContacts {
   const { liveness } = leaderTerm.leases;
-  const { workers } = leaderTerm;
+  const counted = leaderTerm.workers.traffic.list(leaderTerm.nowMs());
   const traffic = new Map(
-    workers.traffic
+    counted.map(({ broker, requests: count, failed, time }) => [
+      broker,
+      { requests: { count, failed, ...(time && { typicalMs: time.typicalMs }) } },
+    ]),
+  );
+  const outliers = new Map(
+    findOutliers(state.brokers, counted).map(({ broker, ...outlier }) => [broker, { outlier }]),
+  );
+  const waits = new Map(
+    leaderTerm.reports.waits
       .list(leaderTerm.nowMs())
-      .map(({ broker, requests: count, failed }) => [broker, { requests: { count, failed } }]),
+      .map(({ broker, ...followerWait }) => [broker, { followerWait }]),
   );
   const vitals = new Map(
     leaderTerm.reports.vitals.list(state.brokers).map((each) => [each.broker, { vitals: each }]),
@@ -323,6 +335,8 @@ function brokerContacts(leaderTerm: LeaderTerm, state: StateView): BrokerContact
       ...(describeAbsence(leaderTerm, row).length > 0 && { isAbsent: true }),
       heardAgoMs: Math.round(liveness.silentForMs(row.id, row.incarnation)),
       ...traffic.get(row.id),
+      ...outliers.get(row.id),
+      ...waits.get(row.id),
       ...vitals.get(row.id),
     }));
   return { nowMs: leaderTerm.nowMs(), brokers, ...brokenLinksOf(leaderTerm) };

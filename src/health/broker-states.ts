@@ -36,7 +36,7 @@ export function brokerStateChecks(state: StateView, concerns: Concerns | null): 
         .filter(({ disk }) => disk === 'failed' || disk === 'slow')
         .map(({ id, disk }): [Fact, string] => [
           fact('broker_disk', { broker: id, disk }),
-          `${id} reports a ${disk} disk and gets no leaderships: check the disk`,
+          `${id} reports a ${disk === 'slow' ? 'disk that is slow or was full a moment ago,' : 'failed disk'} and gets no leaderships: check the disk`,
         ]),
       ...checkingNotes(state, concerns),
     ],

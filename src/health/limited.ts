@@ -9,9 +9,10 @@ import { countCauses, countReplication, lackingCopies, type Conditions } from '.
 import type { Scope } from '../access/index.ts';
 import { addressChecks } from './addresses.ts';
 import { crashChecks } from './crashes.ts';
-import { requestChecks } from './requests.ts';
+import { requestChecks, withHalts } from './requests.ts';
 import { serviceChecks, type Observed } from './service.ts';
 import { copiesCheck } from './shards.ts';
+import { outlierChecks } from './slowness.ts';
 import type { Finding } from './check.ts';
 import { CHECKS } from './table.ts';
 
@@ -48,14 +49,15 @@ export async function limitedChecks(
   const isOwn = ({ resource }: { readonly resource: string }): boolean => scope.hasResource(resource);
   const own = narrowed(conditions, scope);
   const lacking = lackingCopies(state, await countReplication(state, clock)).filter(isOwn);
-  return [
+  return withHalts([
     note,
     ...serviceChecks(own, (await countCauses(conditions, clock)).filter(isOwn)),
     copiesCheck({ lacking, waiting: 0, isLosing: false }, state, new Map()),
     ...addressChecks(own),
     ...crashChecks(own),
     ...requestChecks(own),
-  ];
+    ...outlierChecks(own),
+  ]);
 }
 
 /**

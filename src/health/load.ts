@@ -5,8 +5,8 @@ import { fact } from './facts.ts';
 import type { Finding } from './check.ts';
 
 /**
- * Returns a check that fails while a broker is overloaded, whether or not the policy balances load. It names
- * the broker that is furthest above its share.
+ * Returns a note while a broker is overloaded, whether or not the policy balances load. It names the broker that is furthest
+ * above its share. The check never fails, because a nearly idle cluster is uneven too, and restarts are gated on health.
  */
 export function loadChecks({ brokers, tolerance }: LoadFigures): Finding[] {
   const [worst, ...others] = brokers
@@ -25,5 +25,5 @@ export function loadChecks({ brokers, tolerance }: LoadFigures): Finding[] {
       ? 'load moves nothing until the policy has a loadTolerance'
       : `loadTolerance is ${tolerance} %, and evenkeel placement plan shows which hand-overs wait or why none helps`;
   const facts = [worst, ...others].map((row) => fact('broker_overloaded', row));
-  return [{ name: 'load', ok: false, detail: `${finding}${more}: ${advice}`, facts }];
+  return [{ name: 'load', ok: true, detail: `${finding}${more}: ${advice}`, facts }];
 }

@@ -1,7 +1,7 @@
 import type { Clock } from '../platform/clock.ts';
 import { compareStrings, hasWorkerLabel, isServing } from '../../placement/model/index.ts';
 import type { Concerns } from '../node/index.ts';
-import type { StateView } from '../state/index.ts';
+import type { BrokerRow, StateView } from '../state/index.ts';
 import { countLoads, drainLines, emptyLoad, ledAloneText, modeLines, stopObstacles } from '../views/index.ts';
 import { firstLines } from '../platform/text/lists.ts';
 import { fact, type Fact } from './facts.ts';
@@ -68,7 +68,29 @@ export async function modeChecks(
       });
     }
   }
-  return [...joined('modes', modes), ...joined('settings', settings)];
+  const title = modes.every(({ ok }) => ok) && modesTitle(state);
+  return [
+    ...joined('modes', modes).map((check) => ({ ...check, ...(title && { title }) })),
+    ...joined('settings', settings),
+  ];
+}
+
+/** Returns `A broker is cordoned`, or `Some workers are draining or damped`. */
+function modesTitle({ brokers, copies }: StateView): string | undefined {
+  const wordsOf = (row: BrokerRow): string[] =>
+    [
+      drainLines(row, copies.get(row.id) ?? 0).length > 0 && 'draining',
+      row.cordon && 'cordoned',
+      row.damping && (isServing(row) || !hasWorkerLabel(row.labels)) && 'damped',
+      row.maintenance && 'in maintenance',
+    ].filter((word) => typeof word === 'string');
+  const rows = [...brokers.values()].filter((row) => wordsOf(row).length > 0);
+  if (rows.length === 0) return undefined;
+  const noun = rows.every(({ labels }) => hasWorkerLabel(labels)) ? 'worker' : 'broker';
+  const words = [...new Set(rows.flatMap(wordsOf))].sort();
+  return rows.length === 1
+    ? `A ${noun} is ${words.join(' and ')}`
+    : `Some ${noun}s are ${words.join(' or ')}`;
 }
 
 function joined(name: Finding['name'], lines: readonly Line[]): Finding[] {

@@ -3,7 +3,7 @@ import { failingReleases, failsNearlyAll, releasesThatCannotLoad } from '../../p
 import { firstOf } from '../platform/text/lists.ts';
 import { SERVICE_ADDRESS } from '../protocol/index.ts';
 import { serviceReleaseText } from '../views/deploys.ts';
-import { fact } from './facts.ts';
+import { fact, type Fact } from './facts.ts';
 import { keyLoadLines } from './key-loads.ts';
 import type { Observed } from './service.ts';
 import type { Finding } from './check.ts';
@@ -50,4 +50,17 @@ export function requestChecks({ state, observed }: Observed): Finding[] {
   const ok = facts.length === 0 && keyLoads.every(({ isNote }) => isNote);
   const allFacts = [...facts, ...keyLoads.flatMap((line) => line.facts)];
   return allFacts.length === 0 ? [] : [{ name: 'requests', ok, detail: lines.join('; '), facts: allFacts }];
+}
+
+/** Keeps the check `deploy` from calling a deploy under way whose rollout another check finds halted. */
+export function withHalts(checks: readonly Finding[]): Finding[] {
+  const facts = checks.flatMap((check) => check.facts ?? []);
+  const halted = facts.filter(({ code }) => code === 'rollout_halted');
+  const isHalted = ({ fields }: Fact): boolean =>
+    halted.some((halt) => halt.fields['release'] === fields['release']);
+  return checks.map((check) =>
+    check.name === 'deploy' && check.facts?.some(isHalted) === true
+      ? { ...check, title: 'A deploy is halted', level: 'risk' }
+      : check,
+  );
 }

@@ -12,9 +12,10 @@ import { addressChecks } from './addresses.ts';
 import { crashChecks } from './crashes.ts';
 import { loadChecks } from './load.ts';
 import { nameChecks } from './names.ts';
-import { requestChecks } from './requests.ts';
+import { requestChecks, withHalts } from './requests.ts';
 import { rulesChecks, zoneChecks } from './rules.ts';
 import { shardChecks } from './shards.ts';
+import { followerChecks, outlierChecks } from './slowness.ts';
 import type { Finding } from './check.ts';
 import { withoutUnwanted } from './unwanted.ts';
 
@@ -26,16 +27,18 @@ export async function stateChecks(
 ): Promise<Finding[]> {
   const found = { rules: await countRules(state, clock), concerns: ofLeader };
   const { rules, concerns } = withoutUnwanted(conditions, found);
-  return [
+  return withHalts([
     ...(await shardChecks(conditions, clock, concerns)),
     ...addressChecks(conditions),
     ...nameChecks(state, typeof concerns === 'string' ? [] : concerns.doubles),
     ...crashChecks(conditions),
     ...requestChecks(conditions),
+    ...outlierChecks(conditions),
+    ...followerChecks(typeof concerns === 'string' ? [] : concerns.followerWaits),
     ...zoneChecks(await findZoneBreaches(state, clock), await countZoneFigures(state, clock)),
     ...rulesChecks(rules),
     ...loadChecks(await sumShardLoad(state, clock)),
-  ];
+  ]);
 }
 
 /** Returns the facts that only the Raft leader knows, or a text that says why there are none. */

@@ -31,7 +31,7 @@ export interface CheckRow {
   /** A read-only command that shows more about the problem. */
   readonly command: string;
   readonly view?: (typeof VIEWS)[number];
-  /** The shipped alerts that fire while it fails. A check that never fails has none. */
+  /** The shipped alerts that fire while it fails, or else for its note. */
   readonly alerts: readonly string[];
   /** Whether a scrape runs the check. The results of all others can be read from other metrics. */
   readonly isScraped?: true;
@@ -228,6 +228,13 @@ export const CHECKS = {
     view: 'brokers',
     alerts: ['EvenkeelBrokerUnreachable', 'EvenkeelBrokerLinkBroken'],
   },
+  followers: {
+    title: 'Appends wait for a slow broker',
+    severity: 'risk',
+    command: BROKERS,
+    view: 'brokers',
+    alerts: ['EvenkeelFollowerSlow'],
+  },
   names: {
     title: 'A zone or an id may be a mistake',
     severity: 'risk',
@@ -283,6 +290,13 @@ export const CHECKS = {
     alerts: ['EvenkeelRequestsFail'],
     isScraped: true,
   },
+  outliers: {
+    title: 'A worker does far worse than its peers',
+    severity: 'risk',
+    command: BROKERS,
+    view: 'workers',
+    alerts: ['EvenkeelWorkerOutlier'],
+  },
   alarms: {
     title: 'Alarms are overdue',
     noteTitle: 'Alarms fail, but none is overdue',
@@ -293,7 +307,7 @@ export const CHECKS = {
     isScraped: true,
   },
   storage: {
-    title: "A broker's disk is slow or has failed",
+    title: "A broker's disk is slow, has failed, or was just full",
     noteTitle: 'A broker checks its records',
     severity: 'risk',
     command: BROKERS,

@@ -1,4 +1,6 @@
+import { findOutliers, type Outlier } from '../../placement/service/index.ts';
 import type { Clock } from '../platform/clock.ts';
+import type { FollowerWait, WorkerTraffic } from '../../placement/model/index.ts';
 import type { RaftStatus } from '../../raft/index.ts';
 import type { Guard } from '../access/index.ts';
 import type { LastPlan, PassStats } from '../control/index.ts';
@@ -81,6 +83,10 @@ export interface Scrape extends Sources {
   readonly failing: readonly CheckName[];
   /** The disk space and certificate of each broker. The map is empty unless this node is the Raft leader. */
   readonly vitals: ReadonlyMap<string, BrokerVitals>;
+  /** How long appends wait for each broker. Like the next two maps, it is empty unless this node is the Raft leader. */
+  readonly followerWaits: ReadonlyMap<string, FollowerWait>;
+  readonly traffic: ReadonlyMap<string, WorkerTraffic>;
+  readonly outliers: ReadonlyMap<string, Outlier>;
   /** The links between brokers that fail. The list is empty unless this node is the Raft leader. */
   readonly brokenLinks: readonly BrokenLink[];
   readonly raft: RaftStatusView;
@@ -100,8 +106,8 @@ export async function scrape(sources: Sources): Promise<Scrape> {
   const causes = await countCauses(conditions, clock);
   const replies = peers.flatMap(({ peer, status }) => (status === null ? [] : [{ ...status, id: peer }]));
   const failing = await failingChecks({ node, clock, conditions, peers: replies }, PROBE_MS);
-  const { vitals: reported = [], brokenLinks = [] } = await listReports(node);
-  const vitals = new Map(reported.map((each) => [each.broker, each]));
+  const { vitals = [], brokenLinks = [], followerWaits = [] } = await listReports(node);
+  const traffic = (node.leadership().leaderId === node.nodeId ? observed?.traffic : undefined) ?? [];
   return {
     ...sources,
     peers,
@@ -109,13 +115,20 @@ export async function scrape(sources: Sources): Promise<Scrape> {
     placement,
     causes,
     failing,
-    vitals,
+    vitals: byBroker(vitals),
+    followerWaits: byBroker(followerWaits),
+    traffic: byBroker(traffic),
+    outliers: byBroker(findOutliers(node.state.brokers, traffic)),
     brokenLinks,
     raft: node.raftStatus(),
   };
 }
 
-async function listReports(node: ControlNode): Promise<Pick<Concerns, 'vitals' | 'brokenLinks'>> {
+function byBroker<Row extends { readonly broker: string }>(rows: readonly Row[]): Map<string, Row> {
+  return new Map(rows.map((row) => [row.broker, row]));
+}
+
+async function listReports(node: ControlNode): Promise<Partial<Concerns>> {
   if (node.leadership().leaderId !== node.nodeId) return {};
   // If the leadership ends during the scrape, these series are left out, and the next leader reports them.
   return node.askLeader('cluster.concerns', {}, PROBE_MS).catch(() => ({}));

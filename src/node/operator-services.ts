@@ -1,7 +1,9 @@
+import type { Outlier } from '../../placement/service/index.ts';
 import type {
   Assignment,
   Broker,
   Cause,
+  FollowerWait,
   LayoutHeader,
   Observations,
   Plan,
@@ -204,6 +206,8 @@ export interface Concerns {
   readonly waitingToStop?: readonly string[];
   /** Present while copies fall further behind. */
   readonly losing?: LosingCopies;
+  /** Present if appends have lately waited for followers. */
+  readonly followerWaits?: readonly FollowerWait[];
   /** Present if brokers report their disk space or certificates. */
   readonly vitals?: readonly BrokerVitals[];
   /** Present while brokers cannot reach each other. */
@@ -248,7 +252,9 @@ export interface BrokerContacts {
     /** Set if it has missed a heartbeat. */
     readonly isAbsent?: boolean;
     readonly heardAgoMs: number;
-    readonly requests?: { readonly count: number; readonly failed: number };
+    readonly requests?: { readonly count: number; readonly failed: number; readonly typicalMs?: number };
+    readonly outlier?: Omit<Outlier, 'broker'>;
+    readonly followerWait?: Omit<FollowerWait, 'broker'>;
     readonly vitals?: BrokerVitals;
   }[];
 }

@@ -1,4 +1,6 @@
 // The words for a broker's state, which the command line, health and the console share.
+import type { FollowerWait } from '../../placement/model/index.ts';
+import type { Outlier } from '../../placement/service/index.ts';
 import type { Broker } from '../../placement/model/broker/broker.ts';
 import { hasFailingHandlers } from '../../placement/model/broker/damping.ts';
 
@@ -9,6 +11,8 @@ export interface Known extends Broker {
   readonly checkError?: string | undefined;
   readonly keptRecords?: number | undefined;
   readonly waitsFor?: readonly unknown[] | undefined;
+  readonly followerWait?: Omit<FollowerWait, 'broker'> | undefined;
+  readonly outlier?: Omit<Outlier, 'broker'> | undefined;
 }
 
 /** Returns what is wrong with a broker's disk. A full broker reports its disk as slow, so that it gets no leaderships. */
@@ -28,6 +32,8 @@ export function stateWords(broker: Known): string[] {
     broker.checkError !== undefined && 'check fails',
     broker.unreachable === true && 'unreachable',
     disk && `disk ${disk}`,
+    (broker.followerWait?.usualMs ?? broker.outlier?.time) !== undefined && 'slow',
+    broker.outlier?.failures && 'requests fail',
     broker.shutdown,
     broker.maintenance && 'maintenance',
     broker.cordon && 'cordoned',

@@ -19,6 +19,7 @@ import {
 } from '../../placement/model/index.ts';
 import { hasCrashed } from '../../placement/service/index.ts';
 import { waitsForDisks, type AssignmentRow, type StateView } from '../state/index.ts';
+import { copiesInSync } from './in-sync.ts';
 import { parkedText } from './parked-text.ts';
 
 /** What a client of a shard sees. */
@@ -102,7 +103,7 @@ export class Conditions {
     const isCutOff =
       exclusive === false && owner?.presence === 'up' && this.state.brokers.get(leader)!.imported;
     const afterRestore = isCutOff ? 'owner_cut_off' : 'awaits_disks';
-    const ofRow = row && waitsForDisks(row) ? afterRestore : rowCause(row, minInSync);
+    const ofRow = row && waitsForDisks(row) ? afterRestore : this.#causeOfRow(row, minInSync);
     const reported = this.#reported.get(shard);
     const waitedMs = ofRow === null ? reported?.forMs : this.#waits.get(shard);
     const isRun = owner?.presence === 'up' && owner.resources?.has(resource) !== false;
@@ -146,6 +147,13 @@ export class Conditions {
     const ownMs = cause === reported?.cause ? reported.forMs : waitedMs;
     const forMs = this.observed && (this.#absentForMs(leader, this.observed.nowMs) ?? ownMs ?? null);
     return { condition: conditionFor(cause), cause, forMs, ...(error !== undefined && { error }) };
+  }
+
+  #causeOfRow(row: AssignmentRow | undefined, minInSync = 1): ShardCause | null {
+    const cause = rowCause(row);
+    const lacksCopies =
+      row !== undefined && minInSync > 1 && copiesInSync(row, this.state.brokers).length < minInSync;
+    return cause ?? (lacksCopies ? 'too_few_in_sync' : null);
   }
 
   #isNotReached({ leader, replicas }: AssignmentRow): boolean {

@@ -5,6 +5,7 @@ import { servicesAmong } from '../../placement/service/services.ts';
 import { compareStrings } from '../../placement/model/fields/order.ts';
 import { printable } from '../platform/text/printable.ts';
 import { durationText } from './duration.ts';
+import { dampingCause } from '../../placement/model/broker/damping.ts';
 
 /** A service whose workers are being replaced by those of another release. */
 export interface DeployRow {
@@ -16,6 +17,8 @@ export interface DeployRow {
   readonly replaced: number;
   /** The time until all releases share the shards again, unless another worker is replaced before then. */
   readonly leftMs: number;
+  /** Set if the rollout of the release is halted. */
+  readonly isHalted?: true | undefined;
 }
 
 /**
@@ -38,6 +41,9 @@ export function listDeploys(brokers: Iterable<Broker>, nowMs: number): DeployRow
         arrived: running.length - replaced,
         replaced,
         leftMs: Math.round(endsAtMs - nowMs),
+        ...(running.some((worker) => releaseOf(worker) === release && dampingCause(worker) === 'halt') && {
+          isHalted: true as const,
+        }),
       };
     });
 }
@@ -75,7 +81,9 @@ export function serviceReleaseText({ resource, release }: Pick<DeployRow, 'resou
   return release === '' ? resource : `${releaseText(release)} of ${resource}`;
 }
 
-export function deployText({ resource, release, arrived, replaced, leftMs }: DeployRow): string {
+export function deployText({ resource, release, arrived, replaced, leftMs, isHalted }: DeployRow): string {
+  if (isHalted)
+    return `the deploy of ${resource} to ${releaseText(release)} is halted: roll back, or deploy a fix`;
   return (
     `${resource} is being deployed to ${releaseText(release)}, with ${arrived} of ${arrived + replaced} workers; ` +
     `the others get no shards for ${durationText(leftMs)} more`

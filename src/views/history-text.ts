@@ -1,8 +1,9 @@
-import { hasWorkerLabel, isService, type Broker, type Resource } from '../../placement/model/index.ts';
+import { ownValue } from '../platform/encoding/own-value.ts';
 import type { HistoryEvent, HistoryRow, Phrase } from '../state/index.ts';
 import { durationText } from './duration.ts';
 import { eventText } from './history-names.ts';
 import { downsText } from './broker-modes.ts';
+import { areServices, type NamedRows } from './services.ts';
 
 type Wordings = Readonly<Partial<Record<string, (...values: string[]) => string>>>;
 
@@ -59,11 +60,6 @@ const PLAIN_DETAILS: Readonly<Partial<Record<HistoryRow['event'], string>>> = {
 };
 const PLAIN_DETAILS_OF_SERVICES = { ...PLAIN_DETAILS, drain_finished: 'it has no shards left' };
 
-interface Cluster {
-  readonly brokers: ReadonlyMap<string, Pick<Broker, 'labels'>>;
-  readonly resources: ReadonlyMap<string, Resource>;
-}
-
 type Texts = 'detail' | 'because';
 type Worded<Row> = Omit<Row, Texts> & Pick<HistoryEvent, Texts>;
 
@@ -84,23 +80,13 @@ export function worded<Row extends Pick<HistoryRow, Texts | 'event'>>(
  * without a resource gets them if the cluster has only services.
  */
 export function wordingFor(
-  cluster: Cluster,
+  cluster: NamedRows,
 ): <Row extends Pick<HistoryRow, Texts | 'event' | 'resource'>>(row: Row) => Worded<Row> {
   let ofServices: boolean | undefined;
   return (row) => {
-    if (row.resource === null) return worded(row, (ofServices ??= hasOnlyServices(cluster)));
-    const resource = cluster.resources.get(row.resource);
-    return worded(row, resource !== undefined && isService(resource));
+    if (row.resource === null) return worded(row, (ofServices ??= areServices(cluster)));
+    return worded(row, areServices(cluster, [row.resource]));
   };
-}
-
-/** Whether the cluster has services, and neither other resources nor brokers other than workers. */
-export function hasOnlyServices({ resources, brokers }: Cluster): boolean {
-  return (
-    resources.size > 0 &&
-    resources.values().every(isService) &&
-    brokers.values().every(({ labels }) => hasWorkerLabel(labels))
-  );
 }
 
 /**
@@ -119,7 +105,9 @@ function phraseText(phrase: readonly string[], words: Wordings): string {
 function fieldsText(...triples: string[]): string {
   const parts: string[] = [];
   for (let i = 0; i < triples.length; i += 3) {
-    const [field, from, to = '…'] = triples.slice(i, i + 3).map((text) => (text === 'null' ? 'none' : text));
+    // A broker reports a full disk as slow.
+    const words = { null: 'none', ...(triples[i] === 'disk' && { slow: 'slow or full' }) };
+    const [field, from, to = '…'] = triples.slice(i, i + 3).map((text) => ownValue(words, text) ?? text);
     parts.push(from ? `${field} ${from} -> ${to}` : `${field} ${to}`);
   }
   return parts.join(', ');

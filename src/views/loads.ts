@@ -1,5 +1,6 @@
 import { compareShards, entryOf } from '../../placement/model/index.ts';
 import { mapInSlices } from '../platform/slices.ts';
+import { copiesInSync } from './in-sync.ts';
 import { perRevision } from './per-revision.ts';
 import { runningCount } from './running-count.ts';
 
@@ -29,7 +30,9 @@ const running = runningCount(() => {
   const byBroker = new Map<string, Kept>();
   return {
     byBroker,
-    count({ shard, leader, replicas, inSync }, by) {
+    count(row, by, { brokers }) {
+      const { shard, leader, replicas } = row;
+      const inSync = copiesInSync(row, brokers);
       for (const broker of replicas) {
         const load = entryOf(byBroker, broker, newKept);
         load.copies += by;

@@ -1,6 +1,7 @@
 import { addTo, compareStrings, hasWorkerLabel, splitShard } from '../../placement/model/index.ts';
 import { mapInSlices } from '../platform/slices.ts';
 import type { AssignmentRow, ResourceRow, StateView } from '../state/index.ts';
+import { copiesInSync } from './in-sync.ts';
 import { perRevision } from './per-revision.ts';
 import { runningCount, type Rows } from './running-count.ts';
 import { unservedReason } from './unserved.ts';
@@ -41,7 +42,8 @@ class ReplicationCount {
   #order: readonly string[] = [];
 
   count(assignment: AssignmentRow, by: 1 | -1, { resources, brokers }: Rows): void {
-    const { shard, leader, replicas, inSync } = assignment;
+    const { shard, leader, replicas } = assignment;
+    const inSync = copiesInSync(assignment, brokers);
     const key = splitShard(shard).resource;
     const resource = resources.get(key);
     if (resource === undefined) return;
@@ -98,10 +100,10 @@ const runningBelowMinInSync = runningCount(() => {
   const byResource = new Map<string, number>();
   return {
     byResource,
-    count({ shard, inSync }, by, { resources }) {
-      const { resource } = splitShard(shard);
+    count(row, by, { resources, brokers }) {
+      const { resource } = splitShard(row.shard);
       const needed = resources.get(resource)?.minInSync ?? 1;
-      if (needed > 1 && inSync.length < needed) addTo(byResource, resource, by);
+      if (needed > 1 && copiesInSync(row, brokers).length < needed) addTo(byResource, resource, by);
     },
   };
 });

@@ -1,6 +1,7 @@
 // Coarse codes and counts of shards with problems, which are derived from the rows alone.
 import { isServing, rowCause, splitShard, type ShardCause } from '../../placement/model/index.ts';
 import type { AssignmentRow, BrokerRow, StateView } from '../state/index.ts';
+import { copiesInSync } from './in-sync.ts';
 
 export const SHARD_PROBLEMS = [
   'leader_gone',
@@ -34,6 +35,6 @@ export function shardProblem(state: StateView, row: AssignmentRow): ShardProblem
   const wanted = state.resources.get(splitShard(row.shard).resource)?.replicationFactor ?? 0;
   return (
     unservedReason(row, state.brokers.get(row.leader)) ??
-    (row.inSync.length < wanted ? 'too_few_in_sync' : null)
+    (copiesInSync(row, state.brokers).length < wanted ? 'too_few_in_sync' : null)
   );
 }

@@ -99,6 +99,8 @@ export interface WorkerTraffic {
   readonly broker: string;
   readonly requests: number;
   readonly failed: number;
+  /** How long its requests and calls of the last half minute have typically taken. */
+  readonly time?: { readonly count: number; readonly typicalMs: number };
   /** Whether other workers pass requests to this worker, and none of those requests arrives. */
   readonly isUnreachable: boolean;
   /** Set if other workers have tried to pass requests to this worker, and none has ever arrived. */

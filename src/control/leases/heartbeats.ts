@@ -63,6 +63,7 @@ function noteHeartbeat(leaderTerm: LeaderTerm, state: StateView, params: Heartbe
   leaderTerm.reports.freeSpace.note(params);
   leaderTerm.reports.vitals.note(params);
   leaderTerm.reports.links.note(params);
+  leaderTerm.reports.waits.note(params, leaderTerm.nowMs());
   leaderTerm.outages.witnesses.note(params);
   leaderTerm.leases.stalls.note(params);
   leaderTerm.reports.owners.note(params, leaderTerm.nowMs());

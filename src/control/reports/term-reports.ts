@@ -8,6 +8,7 @@ import type { PassesOptions } from '../passes/runner.ts';
 import { CopyMarks } from './copy-marks.ts';
 import { CopyStates } from './copy-states.ts';
 import { CutOvers } from './cut-over.ts';
+import { FollowerWaitBook } from './follower-wait-book.ts';
 import { FreeSpace } from './free-space.ts';
 import { OwnerReports } from './owner-reports.ts';
 import { OwnersWork } from './owners-work.ts';
@@ -32,6 +33,7 @@ export class TermReports {
   readonly freeSpace = new FreeSpace();
   readonly vitals = new Vitals();
   readonly links: LinkBook;
+  readonly waits: FollowerWaitBook;
   readonly unsaved: UnsavedShards;
   readonly loads: LoadRecorder;
   readonly recovery: Recovery;
@@ -45,6 +47,7 @@ export class TermReports {
     this.shards = new OffsetBook(writing.nowMs(), (row) => this.copies.progressAtMs(row));
     this.links = new LinkBook(options.node.state, term.leases.liveness, writing.nowMs);
     this.unsaved = new UnsavedShards(options.node.state, () => term.passes.wake());
+    this.waits = new FollowerWaitBook(options.node.state);
     this.recovery = new Recovery(options.node.state);
     this.loads = new LoadRecorder({
       ...options,
@@ -79,6 +82,7 @@ export class TermReports {
       this.freeSpace.forget(change.id);
       this.vitals.forget(change.id);
       this.links.forget(change.id);
+      this.waits.forget(change.id);
       this.unsaved.forget(change.id);
     }
   }

@@ -2,6 +2,7 @@ import { isServing, type WorkerTraffic } from '../../../placement/model/index.ts
 import type { HeartbeatParams } from '../../node/index.ts';
 import type { BrokerRow, StateView } from '../../state/index.ts';
 import { resourcesOf, TIMES } from '../../../placement/service/index.ts';
+import { RecentTime } from '../reports/recent-time.ts';
 
 /** A worker is judged by about this many of its last requests. */
 const RECENT_REQUESTS = 100;
@@ -16,6 +17,7 @@ interface Tally {
   readonly incarnation: number;
   heardAtMs: number;
   requests: { ended: number; failed: number; atMs: number } | null;
+  readonly time: RecentTime;
   /** The hops to this worker that have failed since a hop last arrived. */
   hops: { failed: number; sinceMs: number; atMs: number } | null;
   /** Whether the worker says that it has never received a hop. */
@@ -51,12 +53,19 @@ export class Traffic {
   note({ broker, incarnation, requests }: HeartbeatParams, nowMs: number): void {
     const worker = this.#state.brokers.get(broker);
     if (requests === undefined || worker?.incarnation !== incarnation) return;
-    const tally = this.#tallyOf(worker) ?? { incarnation, heardAtMs: nowMs, requests: null, hops: null };
+    const tally = this.#tallyOf(worker) ?? {
+      incarnation,
+      heardAtMs: nowMs,
+      requests: null,
+      time: new RecentTime(),
+      hops: null,
+    };
     this.#tallies.set(broker, tally);
     tally.heardAtMs = nowMs;
     if (requests.receivedHops > 0) tally.hops = null;
     tally.neverReached = requests.neverReached === true;
     tally.isMissed = tally.neverReached && (tally.isMissed === true || isUnreachable(tally, nowMs));
+    if (requests.time !== undefined) tally.time.add(requests.time, nowMs);
     if (requests.ended > 0) {
       const before = recent(tally.requests, nowMs) ?? { ended: 0, failed: 0 };
       const kept = Math.min(1, Math.max(0, RECENT_REQUESTS - requests.ended) / Math.max(1, before.ended));
@@ -75,10 +84,12 @@ export class Traffic {
       const isCut = isUnreachable(tally, nowMs);
       const missed = tally.isMissed === true && { wasNeverReached: true as const };
       if (ended === 0 && !isCut && !missed) return [];
+      const time = tally.time.read(nowMs);
       return {
         broker,
         requests: Math.round(ended),
         failed: Math.round(failed),
+        ...(time && { time }),
         isUnreachable: isCut,
         ...missed,
       };

@@ -6,6 +6,8 @@ import { keptStores, refusedStores } from '../../views/records-aside.ts';
 import { counter, gauge, type Metric } from '../metric.ts';
 import type { Scrape } from '../sources.ts';
 
+const OF_LEADER = '0 if unknown, as on any node but the leader';
+
 function perBroker(name: string, help: string, read: (row: BrokerRow, scrape: Scrape) => number): Metric {
   return gauge(
     name,
@@ -20,7 +22,7 @@ function perBroker(name: string, help: string, read: (row: BrokerRow, scrape: Sc
 function perReport(name: string, help: string, read: (vitals: BrokerVitals) => number | undefined): Metric {
   return perBroker(
     name,
-    `${help}. 0 if unknown, as on any node but the leader`,
+    `${help}. ${OF_LEADER}`,
     ({ id }, { vitals }) => read(vitals.get(id) ?? { broker: id }) ?? 0,
   );
 }
@@ -109,6 +111,31 @@ export const BROKER_METRICS = [
     'broker_check_failing',
     "1 if the worker's own `check` fails; `broker show` says why",
     ({ checkError }) => Number(checkError !== undefined),
+  ),
+  perBroker(
+    'broker_follower_wait_seconds',
+    `How long appends have typically waited for the broker's copies in the last half minute. ${OF_LEADER}`,
+    ({ id }, { followerWaits }) => (followerWaits.get(id)?.waitMs ?? 0) / 1_000,
+  ),
+  perBroker(
+    'broker_follower_slow',
+    `1 if the check \`followers\` names the broker. ${OF_LEADER}`,
+    ({ id }, { followerWaits }) => Number(followerWaits.get(id)?.usualMs !== undefined),
+  ),
+  perBroker(
+    'broker_request_duration_seconds',
+    `How long the worker's requests and calls have typically taken in the last half minute. ${OF_LEADER}`,
+    ({ id }, { traffic }) => (traffic.get(id)?.time?.typicalMs ?? 0) / 1_000,
+  ),
+  perBroker(
+    'broker_request_failure_ratio',
+    `The failed share of the worker's last hundred or so requests and calls. ${OF_LEADER}`,
+    ({ id }, { traffic }) => (traffic.get(id)?.failed ?? 0) / (traffic.get(id)?.requests || 1),
+  ),
+  perBroker(
+    'broker_outlier',
+    `1 if the worker is far slower than its peers, or fails far more. ${OF_LEADER}`,
+    ({ id }, { outliers }) => Number(outliers.has(id)),
   ),
   perBroker(
     'broker_disk_health',

@@ -3,8 +3,9 @@ import { EvenkeelError } from '../../errors.ts';
 import type { Intent, Preview } from '../../node/index.ts';
 import type { RpcContext } from './method.ts';
 import { conflictRowSchema, waitingRowSchema } from './schemas/plan.ts';
-import { counterSchema, layoutSchema } from './schemas/common.ts';
+import { counterSchema, layoutSchema, onlyServicesSchema } from './schemas/common.ts';
 import { zoneRisksSchema } from './schemas/zones.ts';
+import { servicesField } from '../../views/services.ts';
 
 /** The parameters of a write that supports a dry run. */
 export const dryRunParams = {
@@ -24,6 +25,7 @@ export const previewSchema = z
       .describe('shards that no broker could serve: the first for each resource and reason'),
     conflicts: z.array(conflictRowSchema).readonly().describe('all conflicts that the cluster would have'),
     zoneRisks: zoneRisksSchema,
+    onlyServices: onlyServicesSchema,
   })
   .meta({ id: 'Price' })
   .optional()
@@ -47,5 +49,9 @@ export async function previewIfAsked(
   asked: DryRunParams,
   intent: Intent,
 ): Promise<{ price?: Preview }> {
-  return asked.price ? { price: await context.askLeader('placement.price', intent) } : {};
+  if (!asked.price) return {};
+  const { state } = context.node;
+  const changed = intent.changes?.map(({ resource }) => resource) ?? [];
+  const services = servicesField(state, [...state.resources.keys(), ...changed]);
+  return { price: { ...(await context.askLeader('placement.price', intent)), ...services } };
 }

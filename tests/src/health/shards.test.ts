@@ -323,7 +323,7 @@ describeCheck('storage', [
   [
     'five disks are slow',
     false,
-    /^x1 reports a slow disk.*x5[^;]*$/,
+    /^x1 reports a disk that is slow.*x5[^;]*$/,
     () => each(SIX.slice(0, 5), { disk: 'slow' }),
   ],
   [

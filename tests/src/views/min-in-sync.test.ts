@@ -5,6 +5,7 @@ import { VirtualClock } from '../../support/fakes/virtual-clock.ts';
 
 it('shards below a minInSync of more than one are counted', async () => {
   const state = new HandState();
+  for (const id of ['b1', 'b2']) state.broker(id);
   state.stream('a', 1, { minInSync: 1 });
   state.stream('z', 1, { minInSync: 2 });
   state.shard('stream:z/0', ['b1']);

@@ -33,12 +33,12 @@ it('replication rows count copies and unserved shards, and a shard without an as
       resource: 'stream:orders',
       copiesWanted: 10,
       copiesHeld: 8,
-      copiesInSync: 7,
+      copiesInSync: 6,
       // Shard 2 is opening, b3 is down, and shard 4 has not been placed.
       leaderless: 3,
       handingOver: 1,
-      short: 2,
+      short: 3,
     },
   ]);
-  expect(sumReplication([...rows, ...rows])).toEqual({ leaderless: 6, handingOver: 2, short: 4 });
+  expect(sumReplication([...rows, ...rows])).toEqual({ leaderless: 6, handingOver: 2, short: 6 });
 });

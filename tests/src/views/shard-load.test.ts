@@ -37,23 +37,23 @@ describe('the figures of load', () => {
     expect(hottest.map(({ load }) => load)).toEqual([29, 28, 27, 26, 25, 24, 23, 22, 21, 20]);
   });
 
-  it('fail health while a broker is far above its bound, with the policy off or on', async () => {
+  it('give a note while a broker is far above its bound, with the policy off or on', async () => {
     const hot = cluster([40, 20, 40]);
     const finding = [
-      { name: 'load', ok: false, detail: expect.stringContaining('b1 has 1.60 times its bound') },
+      { name: 'load', ok: true, detail: expect.stringContaining('b1 has 1.60 times its bound') },
     ];
     expect(loadChecks(await figuresOf(hot))).toMatchObject(finding);
     hot.policy({ loadTolerance: 5 });
     expect(loadChecks(await figuresOf(hot))).toMatchObject(finding);
   });
 
-  it('fail health for a broker that is far above its fair share, beside a shard that is too hot', async () => {
+  it('give a note for a broker that is far above its fair share, beside a shard that is too hot', async () => {
     const state = cluster([5_000, 200, 0, 200, 0]);
     state.broker('b3');
     state.shard('stream:s/4', ['b3', 'b1'], { load: 0 });
     expect(loadChecks(await figuresOf(state))).toMatchObject([
       {
-        ok: false,
+        ok: true,
         detail: expect.stringContaining('b2 has a load of 400, 2.00 times its fair share of 200'),
       },
     ]);

@@ -21,6 +21,7 @@ import { counted } from '../../framework/output/output.ts';
 import { warnOfPauses } from '../placement/paused.ts';
 import { waitUntil, withClusterWait, withWait, type WaitOptions } from '../../framework/wait/wait.ts';
 import { waitingReasons } from '../../framework/wait/reasons.ts';
+import { hasWorkerLabel } from '../../../../placement/model/broker/workers.ts';
 
 type OperatorMode = keyof typeof DEFAULT_MODE_MS;
 
@@ -179,7 +180,7 @@ async function pollBroker(
     broker,
     arriving,
     leaving,
-    text: `${id}: ${counted(broker.leaders, 'leader')}, ${counted(arriving, 'move')} to it`,
+    text: `${id}: ${counted(broker.leaders, hasWorkerLabel(broker.labels) ? 'shard' : 'leader')}, ${counted(arriving, 'move')} to it`,
   };
 }
 

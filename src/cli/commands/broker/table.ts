@@ -4,6 +4,7 @@ import { hasWorkerLabel } from '../../../../placement/model/broker/workers.ts';
 import { drainLines, findingLines, modeLines } from '../../../views/broker-modes.ts';
 import { stateWords } from '../../../views/broker-state.ts';
 import { durationText } from '../../../views/duration.ts';
+import { percentText, slownessLines, timeText } from '../../../views/slowness-text.ts';
 import { linkLines } from '../../../protocol/link-text.ts';
 import { firstLines } from '../../../platform/text/lists.ts';
 import type { BrokerItem } from '../../../wire/index.ts';
@@ -16,6 +17,23 @@ const MAX_LINK_LINES = 10;
 const TONES = { live: 'good', draining: 'warning', down: 'bad', left: 'bad' } as const;
 
 const COPIES: Column<BrokerItem> = { name: 'COPIES', cell: ({ copies }) => copies };
+const APPEND_WAIT: Column<BrokerItem> = {
+  name: 'APPEND WAIT',
+  wide: true,
+  cell: ({ followerWait }) => (followerWait ? timeText(followerWait.waitMs) : null),
+};
+const OF_REQUESTS: readonly Column<BrokerItem>[] = [
+  {
+    name: 'FAILED',
+    wide: true,
+    cell: ({ requests }) => (requests?.count ? percentText(requests.failed / requests.count) : null),
+  },
+  {
+    name: 'TIME',
+    wide: true,
+    cell: ({ requests }) => (requests?.typicalMs === undefined ? null : timeText(requests.typicalMs)),
+  },
+];
 const NOTES: Column<BrokerItem> = { name: 'NOTES', cell: (broker) => marksText(broker) || null };
 
 /**
@@ -36,6 +54,8 @@ export function brokerTable(brokers: readonly BrokerItem[], nowMs: number | null
     { name: 'MAX', cell: ({ maxShards }) => maxShards },
     { name: 'WEIGHT', cell: ({ weight }) => weight },
     { name: 'CONTACT', cell: (broker) => (nowMs === null ? null : contactText(broker, nowMs)) },
+    ...(brokers.some(({ followerWait }) => followerWait) ? [APPEND_WAIT] : []),
+    ...(brokers.some(({ requests }) => requests) ? OF_REQUESTS : []),
     { name: 'INCARNATION', wide: true, cell: ({ incarnation }) => incarnation },
     { name: 'ADDRESSES', wide: true, cell: ({ addresses }) => pairsText(addresses) },
     { name: 'LABELS', wide: true, cell: ({ labels }) => pairsText(labels) },
@@ -66,6 +86,7 @@ export function brokerText(broker: BrokerItem, nowMs: number | null, wallMs: num
     ...drainLines(broker, broker.copies),
     ...modeLines(broker, nowMs),
     ...findingLines(broker),
+    ...slownessLines(broker),
     ...vitalLines(broker, wallMs),
     ...overrides,
   ];

@@ -13,6 +13,7 @@ import type { CliCommand } from '../../framework/command.ts';
 import { paint } from '../../framework/output/colour.ts';
 
 interface ClusterStatus {
+  readonly onlyServices?: true | undefined;
   readonly clusterId: string;
   readonly members: readonly MemberRow[];
   readonly applicants: readonly WaitingMember[];
@@ -64,7 +65,7 @@ function statusText(
   const { clusterId, revision, term, leaderId, members, applicants, placement, state, lease } = status;
   return [
     `cluster ${clusterId}  revision ${revision}  term ${term}  leader ${leaderId ?? 'none'}  client ${VERSION}`,
-    placementText(placement, status.missingBrokers ?? []),
+    placementText(placement, status.missingBrokers ?? [], status.onlyServices === true),
     ...(placement.postponed === undefined
       ? []
       : [`the next layout waits ${postponementText(placement.postponed)}`]),
@@ -87,7 +88,11 @@ function statusText(
   ].join('\n');
 }
 
-function placementText(placement: PlacementStatus, missing: readonly MissingBroker[]): string {
+function placementText(
+  placement: PlacementStatus,
+  missing: readonly MissingBroker[],
+  ofServices: boolean,
+): string {
   const { paused, level, leaderMovesLeft, movesInFlight, stops } = placement;
   const balanceText = level === null ? 'balance unknown' : level ? 'balanced' : 'not balanced';
   const left = leaderMovesLeft ?? (level === true ? 0 : 'unknown');
@@ -97,7 +102,7 @@ function placementText(placement: PlacementStatus, missing: readonly MissingBrok
       : '';
   const caveat =
     missing.length === 0 ? '' : `, ${level === true ? 'but' : 'and'} ${paint('bad', missingText(missing))}`;
-  return `placement ${balanceText}${caveat}${pausedText}  leader moves left ${left}  in flight ${movesInFlight}`;
+  return `placement ${balanceText}${caveat}${pausedText}  ${ofServices ? 'moves' : 'leader moves'} left ${left}  in flight ${movesInFlight}`;
 }
 
 /** Returns `b1, b2 are down, and b3 has left`. */

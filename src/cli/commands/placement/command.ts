@@ -1,6 +1,5 @@
 import { Option } from 'commander';
 import { viewCommand, type Session } from '../../framework/cluster-command.ts';
-import { areServices } from '../../framework/services.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import type { View } from '../../framework/output/output.ts';
@@ -47,8 +46,7 @@ export function definePlacement(noun: CliCommand, environment: CliEnvironment): 
       const plan = await session.client.call('placement.plan', {
         omitZeros: omitsZeros(session.format, options),
       });
-      const concerned = plan.moves.length > 0 ? plan.totals.byResource : plan.levels.leaders;
-      const ofServices = await areServices(session, Object.keys(concerned));
+      const ofServices = plan.onlyServices === true;
       return { data: plan, text: (wide) => planText(plan, wide, { ofServices }) };
     },
   );
@@ -65,7 +63,7 @@ async function readLevels(session: Session, options: LevelsOptions): Promise<Vie
   });
   const { load } = data;
   if (load !== undefined) return { data, text: (wide) => loadText(load, wide) };
-  const ofServices = await areServices(session, Object.keys(data.leaders));
+  const ofServices = data.onlyServices === true;
   if (isSmall(data) || !isForPeople(format)) return { data, text: () => levelsText(data, ofServices) };
   const standing = await readStanding(client, format === 'wide');
   return { data, text: (wide) => rankedLevelsText(data, standing, wide, ofServices) };

@@ -9,9 +9,10 @@ import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { counted } from '../../framework/output/output.ts';
 import { laterLines, layoutText, currentLayoutLines } from './plan-text.ts';
+import { isForPeople } from './zeros.ts';
 import { barText } from '../../framework/output/progress.ts';
 import { withWait } from '../../framework/wait/wait.ts';
-import { progressText, waitIfAsked, workOf } from '../../framework/wait/placed.ts';
+import { progressText, troubleText, waitIfAsked, workOf } from '../../framework/wait/placed.ts';
 
 type Status = AdminResult<'placement.status'>;
 
@@ -23,9 +24,13 @@ export function addLayout(noun: CliCommand, environment: CliEnvironment): void {
       .description('show why shards move, how far they are, and what waits')
       .example('placement status --watch'),
     environment,
-    async ({ client }) => {
+    async ({ client, format }) => {
       const data = await client.call('placement.status');
-      return { data, text: () => statusText(data, environment.terminal) };
+      const trouble =
+        data.level && isForPeople(format)
+          ? troubleText((await client.call('placement.replication', { omitLeaders: true })).items)
+          : '';
+      return { data, text: () => statusText(data, environment.terminal, trouble) };
     },
   );
   clusterCommand(
@@ -67,7 +72,7 @@ export function addLayout(noun: CliCommand, environment: CliEnvironment): void {
   );
 }
 
-function statusText(status: Status, withBar: boolean): string {
+function statusText(status: Status, withBar: boolean, trouble: string): string {
   const { layout, pending, movesInFlight, timeLeftMs, onlyServices: ofServices = false } = status;
   const { done, total } = workOf(status);
   const lines = [layout === null ? 'no layout yet: no shard is placed' : layoutText(layout, { ofServices })];
@@ -94,8 +99,8 @@ function statusText(status: Status, withBar: boolean): string {
   if (layout !== null && status.level && status.waiting.length === 0)
     lines.push(
       status.deploys !== undefined || status.later?.some(({ event }) => event === 'restore')
-        ? 'nothing is to move for now'
-        : 'every shard is in its place',
+        ? `nothing is to move for now${trouble}`
+        : `every shard is in its place${trouble}`,
     );
   return [...lines, ...later].join('\n');
 }

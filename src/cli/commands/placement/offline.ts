@@ -14,7 +14,7 @@ import { objectivePartsOf, resourceKey, type ClusterFile } from '../../../../pla
 import { AdminClient } from '../../../client/admin/admin-client.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { sourceOf } from '../../../platform/encoding/text-file.ts';
-import { hasOnlyServices, MoveCount, wordingFor } from '../../../views/index.ts';
+import { areServices, MoveCount, wordingFor } from '../../../views/index.ts';
 import { parseCount } from '../../framework/arguments.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { simulatedTable } from '../history/table.ts';
@@ -64,7 +64,7 @@ export function definePlan(command: CliCommand, environment: CliEnvironment): vo
       for (const move of found.moves) count.add(move);
       const objectiveParts = objectivePartsOf(found.layout);
       const data = { ...found, objectiveParts, totals: count.totals(), paused: cluster.policy.paused };
-      const ofServices = hasOnlyServices(byKey(cluster));
+      const ofServices = areServices(byKey(cluster));
       print(command, environment, {
         data,
         text: (wide) => planText(data, wide, { hasReasons: true, ofServices }),
@@ -181,16 +181,21 @@ function simulationText(simulation: Simulation, events: readonly WhatIfEvent[], 
 
 function phaseText(phase: Phase, event: WhatIfEvent | undefined, wide: boolean): string {
   const leaderMoves = phase.moves.filter(({ role }) => role === 'leader').length;
+  const promotions = phase.steps.filter(({ step }) => step === 'promote').length;
+  const fewest = `(fewest possible: ${phase.minimumLeaderMoves ?? 'unknown'})`;
+  const ofServices = areServices(byKey(phase.cluster));
   return [
     event === undefined ? 'start' : `event ${JSON.stringify(event.source)}`,
-    ...phase.layouts.map((layout) => layoutText(layout)),
+    ...phase.layouts.map((layout) => layoutText(layout, { ofServices })),
     phase.steps.length === 0 ? 'nothing is written' : table(STEP_COLUMNS, phase.steps),
     ...findingsLines(phase),
     '',
     isSmall(phase.levels)
-      ? levelsText(phase.levels)
-      : rankedLevelsText(phase.levels, measureStanding(phase.cluster), wide),
-    `leader moves: ${leaderMoves} (fewest possible: ${phase.minimumLeaderMoves ?? 'unknown'}), copy moves: ${phase.moves.length - leaderMoves}, promotions: ${phase.steps.filter(({ step }) => step === 'promote').length}`,
+      ? levelsText(phase.levels, ofServices)
+      : rankedLevelsText(phase.levels, measureStanding(phase.cluster), wide, ofServices),
+    ofServices
+      ? `moves: ${leaderMoves} ${fewest}, failovers: ${promotions}`
+      : `leader moves: ${leaderMoves} ${fewest}, copy moves: ${phase.moves.length - leaderMoves}, promotions: ${promotions}`,
     `${phase.settled ? 'converged' : 'not converged'} after ${counted(phase.passes, 'pass', 'passes')}, at ${durationText(phase.virtualMs)}`,
   ].join('\n');
 }

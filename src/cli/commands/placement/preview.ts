@@ -29,7 +29,12 @@ export function previewLines(preview: PreviewItem): string[] {
   const moves =
     preview.layout === null
       ? []
-      : [layoutText({ ...preview.layout, because: [] }, { name: 'the next layout' })];
+      : [
+          layoutText(
+            { ...preview.layout, because: [] },
+            { name: 'the next layout', ofServices: preview.onlyServices === true },
+          ),
+        ];
   return [...moves, ...findingsLines({ ...preview, waiting: [], unspread: [] })];
 }
 

@@ -13,7 +13,6 @@ import {
   type Column,
   type View,
 } from '../../framework/output/output.ts';
-import { isService } from '../../framework/services.ts';
 import { dryRunOption, withClusterWait } from '../../framework/wait/wait.ts';
 import { waitIfAsked } from '../../framework/wait/placed.ts';
 import { addAlter, addProtect } from './alter.ts';
@@ -24,9 +23,9 @@ import { constraintsText } from './settings.ts';
 import { addVerb, revisionOption, selectorOption, targetOf, withTarget, type TargetOptions } from './verb.ts';
 
 const NAMING: readonly Column<ResourceItem>[] = [
-  { name: 'KIND', cell: (row) => (isService(row) ? 'service' : row.kind) },
+  { name: 'KIND', cell: (row) => (row.isService ? 'service' : row.kind) },
   // Commands need the kind of a service that is a cache, so its name shows that.
-  { name: 'NAME', cell: (row) => (isService(row) ? resourceText(resourceKey(row)) : row.name) },
+  { name: 'NAME', cell: (row) => (row.isService ? resourceText(resourceKey(row)) : row.name) },
   { name: 'SHARDS', cell: ({ shards }) => shards },
 ];
 
@@ -74,7 +73,7 @@ function addReads(noun: CliCommand, environment: CliEnvironment): void {
     const view = viewOf(
       data,
       [resource],
-      isService(resource) ? [{ name: 'WORKERS', cell: () => data.workers ?? null }] : [],
+      resource.isService ? [{ name: 'WORKERS', cell: () => data.workers ?? null }] : [],
     );
     if (resource.shards === 1 || workers <= resource.shards) return view;
     const note =
@@ -101,7 +100,7 @@ function viewOf(
   const used = RARE_COLUMNS.filter((column) =>
     rows.some((row) => column.cell(row) !== (column.usual ?? null)),
   );
-  const ofCopies = rows.length > 0 && rows.every(isService) ? [] : OF_COPIES;
+  const ofCopies = rows.length > 0 && rows.every(({ isService }) => isService) ? [] : OF_COPIES;
   const columns = [...NAMING, ...more, ...ofCopies, ...COLUMNS, ...used];
   return { data, names: rows.map(resourceKey), text: (wide) => table(columns, rows, wide) };
 }

@@ -12,7 +12,6 @@ import type { CliEnvironment } from '../../framework/environment.ts';
 import { clusterCommand, viewCommand, type Session } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import { knownResources } from '../../framework/known-names.ts';
-import { areServices } from '../../framework/services.ts';
 import { lacksQuorum } from '../../framework/without-quorum.ts';
 import { addDiscard } from './discard.ts';
 import { addPark } from './park.ts';
@@ -48,11 +47,10 @@ export function defineShard(noun: CliCommand, environment: CliEnvironment): void
         throw error;
       });
       if (list.items.length === 0) await checkNames(client, filter);
-      const isService = await ofServices(session, list.items);
       return {
         data: list,
         names: list.items.map(({ shard }) => shard),
-        text: (wide) => listText(list, wide, isService),
+        text: (wide) => listText(list, wide),
       };
     },
   );
@@ -65,8 +63,7 @@ export function defineShard(noun: CliCommand, environment: CliEnvironment): void
     environment,
     async (session, _options, [shard = '']) => {
       const answer = await session.client.call('shard.show', { shard });
-      const isService = await ofServices(session, [answer.assignment]);
-      return { data: answer, names: [answer.assignment.shard], text: () => shownText(answer, isService) };
+      return { data: answer, names: [answer.assignment.shard], text: () => shownText(answer) };
     },
   );
   clusterCommand(
@@ -77,21 +74,13 @@ export function defineShard(noun: CliCommand, environment: CliEnvironment): void
     environment,
     async (session, _options, [shard = '']) => {
       const answer = await session.client.call('shard.explain', { shard });
-      const isService = await ofServices(session, [answer]);
-      session.show({ data: answer, text: () => explainedText(answer, isService) });
+      session.show({ data: answer, text: () => explainedText(answer) });
     },
   );
   addAdopt(noun, environment);
   addAbandon(noun, environment);
   addPark(noun, environment);
   addDiscard(noun, environment);
-}
-
-function ofServices(session: Session, rows: readonly { readonly shard: string }[]): Promise<boolean> {
-  return areServices(
-    session,
-    rows.map(({ shard }) => splitShard(shard).resource),
-  );
 }
 
 const KEPT_ASIDE = 'A broker that returns with more records keeps them aside until you delete them';
@@ -199,11 +188,10 @@ async function showLastKnown(session: Session, filter: AdminParams<'shard.list'>
   if (format !== 'table' && format !== 'wide') return;
   const list = await listShards(client, { ...filter, consistency: 'local' }).catch(() => null);
   if (list === null) return;
-  const isService = await ofServices(session, list.items);
   show({
     data: list,
     text: (wide) =>
-      `${listText(list, wide, isService)}\n\nThis is what one node last knew. Without a quorum, ${WITHOUT_QUORUM}.`,
+      `${listText(list, wide)}\n\nThis is what one node last knew. Without a quorum, ${WITHOUT_QUORUM}.`,
   });
 }
 

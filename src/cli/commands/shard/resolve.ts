@@ -1,4 +1,3 @@
-import { splitShard } from '../../../../placement/model/fields/names.ts';
 import { causeText } from '../../../views/condition-text.ts';
 import { parseCount, resourceArgument } from '../../framework/arguments.ts';
 import { clusterCommand } from '../../framework/cluster-command.ts';
@@ -7,7 +6,6 @@ import type { CliEnvironment } from '../../framework/environment.ts';
 import { pairsText, table, type Column } from '../../framework/output/output.ts';
 import type { AdminClient, AdminParams, AdminResult } from '../../../client/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
-import { areServices } from '../../framework/services.ts';
 import { readOwner } from '../../framework/without-quorum.ts';
 
 const columnsOf = (isService: boolean): Column<AdminResult<'resolve'>>[] => [
@@ -33,7 +31,7 @@ export function defineResolve(noun: CliCommand, environment: CliEnvironment): vo
       const { condition } = answer;
       if (condition?.condition === 'unknown')
         environment.note(`warning: ${answer.leader} is the best guess: ${causeText(condition)}\n`);
-      const columns = columnsOf(await areServices(session, [splitShard(answer.shard).resource]));
+      const columns = columnsOf(answer.onlyServices === true);
       show({ data: answer, text: (wide) => table(columns, [answer], wide) });
     },
   );

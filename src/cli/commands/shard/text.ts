@@ -10,8 +10,17 @@ import { currentLayoutLines } from '../placement/plan-text.ts';
 
 export type ShardList = Omit<AdminResult<'shard.list'>, 'next'>;
 
-/** A row of the shard table. `found` is absent for a shard that is served. */
-type Row = Assignment & { readonly found: AdminResult<'shard.show'>['condition'] };
+interface Row extends Assignment {
+  /** It is absent for a shard that is served. */
+  readonly found: AdminResult<'shard.show'>['condition'];
+  /** The copies that would be in sync if their brokers ran. An operator needs one of them to serve the shard again. */
+  readonly down: readonly string[];
+}
+
+function rowOf(row: Assignment, found: Row['found'], upInSync: ShardList['upInSync']): Row {
+  const inSync = upInSync?.[row.shard] ?? row.inSync;
+  return { ...row, found, inSync, down: row.inSync.filter((id) => !inSync.includes(id)) };
+}
 
 const OF_SERVICES: readonly Column<Row>[] = [{ name: 'OWNER', cell: ({ leader }) => leader }];
 const OF_BROKERS: readonly Column<Row>[] = [
@@ -24,10 +33,13 @@ const OF_BROKERS: readonly Column<Row>[] = [
   },
 ];
 
+const DOWN: Column<Row> = { name: 'COMPLETE BUT DOWN', cell: ({ down }) => down.join(',') };
+
 /** The shard of a service has an owner, and no other copies. */
-const columnsOf = (isService: boolean): Column<Row>[] => [
+const columnsOf = (rows: readonly Row[], isService: boolean): Column<Row>[] => [
   { name: 'SHARD', cell: ({ shard }) => shard },
   ...(isService ? OF_SERVICES : OF_BROKERS),
+  ...(!isService && rows.some(({ down }) => down.length > 0) ? [DOWN] : []),
   {
     name: 'STATE',
     cell: stateText,
@@ -49,11 +61,10 @@ function stateText({ state, found }: Row): string {
 }
 
 export function listText(
-  { items, conditions = {}, problems, unplaced = 0 }: ShardList,
+  { items, conditions = {}, upInSync, onlyServices, problems, unplaced = 0 }: ShardList,
   wide: boolean,
-  isService: boolean,
 ): string {
-  const rows = items.map((row): Row => ({ ...row, found: conditions[row.shard] }));
+  const rows = items.map((row) => rowOf(row, conditions[row.shard], upInSync));
   const problem: Column<Row> = {
     name: 'PROBLEM',
     cell: ({ shard, found }) =>
@@ -63,17 +74,24 @@ export function listText(
   const hasProblems = problems !== undefined || rows.some((row) => stateText(row) !== row.state);
   const rest = `\n\nnot placed yet: ${counted(unplaced, 'shard')} of the cluster; \`evenkeel placement plan\` says why`;
   return (
-    table([...columnsOf(isService), ...(hasProblems ? [problem] : [])], rows, wide) +
+    table([...columnsOf(rows, onlyServices === true), ...(hasProblems ? [problem] : [])], rows, wide) +
     (unplaced === 0 ? '' : rest)
   );
 }
 
-type Shown = Pick<AdminResult<'shard.show'>, 'assignment' | 'decision' | 'condition' | 'catchUps'>;
+type Shown = Pick<
+  AdminResult<'shard.show'>,
+  'assignment' | 'decision' | 'condition' | 'catchUps' | 'upInSync' | 'onlyServices'
+>;
 
-export function shownText(
-  { assignment, decision, condition, catchUps = [] }: Shown,
-  isService: boolean,
-): string {
+export function shownText({
+  assignment,
+  decision,
+  condition,
+  upInSync,
+  onlyServices,
+  catchUps = [],
+}: Shown): string {
   const why =
     decision === null
       ? 'imported: this cluster has not moved it yet'
@@ -83,8 +101,9 @@ export function shownText(
   const failed = (assignment.failedCopies ?? []).map(
     ({ broker, error }) => `the copy on ${broker} has failed${error === '' ? '' : `: ${error}`}`,
   );
+  const rows = [rowOf(assignment, condition, upInSync)];
   return [
-    table(columnsOf(isService), [{ ...assignment, found: condition }], true),
+    table(columnsOf(rows, onlyServices === true), rows, true),
     '',
     ...seen,
     ...failed,
@@ -126,12 +145,10 @@ function decidedLines(
   ];
 }
 
-export function explainedText(explained: AdminResult<'shard.explain'>, isService: boolean): string {
-  const { shard, assignment, decision, condition, place, moves, next, waiting, history } = explained;
-  const now =
-    assignment === null
-      ? `${shard} is not placed`
-      : shownText({ assignment, decision, condition }, isService);
+export function explainedText(explained: AdminResult<'shard.explain'>): string {
+  const isService = explained.onlyServices === true;
+  const { shard, assignment, place, moves, next, waiting, history } = explained;
+  const now = assignment === null ? `${shard} is not placed` : shownText({ ...explained, assignment });
   const aim = assignment?.aim;
   const steps = [
     ...(aim === undefined

@@ -3,6 +3,7 @@ import type { Session } from '../cluster-command.ts';
 import { counted } from '../output/output.ts';
 import { waitUntil } from './wait.ts';
 import { waitingReasons } from './reasons.ts';
+import { hasWorkerLabel } from '../../../../placement/model/broker/workers.ts';
 
 /**
  * Waits until the cluster is balanced and the broker is ready.
@@ -41,7 +42,8 @@ export function waitUntilBalanced(
   });
 }
 
-function loadText({ id, lifecycle, leaders, copies, outOfSync, maxShards }: BrokerItem): string {
+function loadText({ id, lifecycle, leaders, copies, outOfSync, maxShards, labels }: BrokerItem): string {
+  if (hasWorkerLabel(labels)) return `${id} is ${lifecycle} with ${counted(copies, 'shard')}`;
   return [
     `${id} is ${lifecycle} with ${counted(leaders, 'leader')}`,
     counted(copies, 'copy', 'copies'),

@@ -1,7 +1,7 @@
 import { splitShard } from '../../../../placement/model/fields/names.ts';
 import type { AdminResult } from '../../../client/index.ts';
 import type { Session } from '../cluster-command.ts';
-import { resourceText } from '../output/output.ts';
+import { counted, resourceText } from '../output/output.ts';
 import { bytesText } from '../../../platform/text/byte-sizes.ts';
 import { firstOf } from '../../../platform/text/lists.ts';
 import { waitUntil, type WaitOptions } from './wait.ts';
@@ -27,6 +27,30 @@ export function workOf({ leaderMoves, copies, bytes }: Status): Status['copies']
     done: leaderMoves.done + copies.done + (bytes?.done ?? 0),
     total: leaderMoves.total + copies.total + (bytes?.total ?? 0),
   };
+}
+
+/** Returns the end of a sentence that says that all is placed, which names the shards that are in trouble all the same. */
+export function troubleText(resources: AdminResult<'placement.replication'>['items']): string {
+  const count = (read: (row: (typeof resources)[number]) => number | undefined): number =>
+    resources.reduce((sum, row) => sum + (read(row) ?? 0), 0);
+  const [worst] = (
+    [
+      [count(({ conditions }) => conditions?.unserved), 'shard is not served', 'shards are not served'],
+      [
+        count(({ conditions }) => conditions?.refusing_appends),
+        'shard refuses appends',
+        'shards refuse appends',
+      ],
+      [
+        count(({ short, conditions }) => (conditions?.unwanted ? 0 : short)),
+        'shard lacks a copy',
+        'shards lack a copy',
+      ],
+    ] as const
+  ).filter(([shards]) => shards > 0);
+  return worst === undefined
+    ? ''
+    : `, but ${counted(worst[0], worst[1], worst[2])}: see \`evenkeel cluster health\``;
 }
 
 /** Waits until the resources are placed, if the command was given `--wait`. */
@@ -58,7 +82,7 @@ export function waitUntilPlaced(session: Session, resources: readonly string[]):
         ({ resource, leaderless, short, misplaced = 0 }) =>
           keys.has(resource) && leaderless + short + misplaced > 0,
       );
-      if (open.length === 0) return { done: true, text: 'every shard is in its place' };
+      if (open.length === 0) return { done: true, text: `every shard is in its place${troubleText(items)}` };
       return {
         done: false,
         text: `leaders or copies of ${firstOf(open.map(({ resource }) => resourceText(resource)))} are not in place`,

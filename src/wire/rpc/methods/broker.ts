@@ -14,11 +14,18 @@ import type { BrokenLink, BrokerContacts } from '../../../node/index.ts';
 import { type BrokerRow, inShardOrder } from '../../../state/index.ts';
 import { countLoads, emptyLoad, listDeploys, STOP_HARMS, stopObstacles } from '../../../views/index.ts';
 import { listDismissible } from '../../../health/index.ts';
-import { brokerRowSchema, counterSchema, idSchema, nowSchema } from '../schemas/common.ts';
+import {
+  brokerRowSchema,
+  counterSchema,
+  idSchema,
+  nowSchema,
+  onlyServicesSchema,
+} from '../schemas/common.ts';
 import { defineRead, defineWrite, type RpcContext } from '../method.ts';
 import { leaderHint } from '../leader-hint.ts';
 import { inSlices, inTurns } from '../../../platform/slices.ts';
 import { deploysSchema } from '../schemas/conditions.ts';
+import { servicesField } from '../../../views/services.ts';
 
 const brokenLinkSchema = z.object({
   from: z.string().describe('the broker that has tried to connect'),
@@ -57,9 +64,43 @@ const brokerItem = brokerRowSchema
       .object({
         count: counterSchema.describe('how many are counted'),
         failed: counterSchema.describe('how many of them have failed'),
+        typicalMs: counterSchema
+          .optional()
+          .describe('how long those of the last half minute have typically taken until their answers began'),
       })
       .optional()
       .describe('the last hundred or so requests of a worker that has had any within a minute'),
+    outlier: z
+      .object({
+        time: z
+          .object({
+            typicalMs: counterSchema.describe('its time'),
+            usualMs: counterSchema.describe('that of its peers'),
+          })
+          .exactOptional()
+          .describe('present if it is far slower'),
+        failures: z
+          .object({
+            requests: counterSchema.describe('how many requests are counted'),
+            failed: counterSchema.describe('how many of them have failed'),
+            usualShare: z.number().describe('the failed share of its peers, from 0 to 1'),
+          })
+          .exactOptional()
+          .describe('present if it fails far more'),
+      })
+      .optional()
+      .describe('present if a worker does far worse than those that serve the same resources'),
+    followerWait: z
+      .object({
+        waitMs: counterSchema.describe('the typical wait'),
+        usualMs: counterSchema
+          .exactOptional()
+          .describe('the wait for other followers; present only if this one is far slower'),
+      })
+      .optional()
+      .describe(
+        'how long the appends of the last half minute have waited for its copies, if there were some',
+      ),
     freeBytes: counterSchema
       .optional()
       .describe('the disk space that new copies may take, if it reports that'),
@@ -119,6 +160,8 @@ async function viewer(
       connected: contacts === null ? null : contact?.connected === true && contact.isAbsent !== true,
       heardAgoMs: contact?.heardAgoMs ?? null,
       ...(contact?.requests && { requests: contact.requests }),
+      ...(contact?.outlier && { outlier: contact.outlier }),
+      ...(contact?.followerWait && { followerWait: contact.followerWait }),
       ...(freeBytes !== undefined && { freeBytes }),
       ...(diskSpace && { diskSpace }),
       ...(checking && { checking }),
@@ -135,7 +178,11 @@ const list = defineRead({
   name: 'broker.list',
   summary: 'Returns every broker, with its numbers of leaderships and copies',
   params: {},
-  answer: { items: z.array(brokerItem).describe('sorted by id'), nowMs: nowSchema },
+  answer: {
+    items: z.array(brokerItem).describe('sorted by id'),
+    nowMs: nowSchema,
+    onlyServices: onlyServicesSchema,
+  },
   http: { verb: 'GET', path: '/brokers' },
   async handler(context) {
     const contacts = await leaderHint(context, 'broker.contacts');
@@ -146,7 +193,9 @@ const list = defineRead({
     const rows = [...state.brokers.values()]
       .filter((row) => scope.hasBroker(row))
       .sort((a, b) => compareStrings(a.id, b.id));
-    return { revision, items: rows.map(await viewer(context, contacts)), nowMs: contacts?.nowMs ?? null };
+    const own = scope.isLimited ? [...state.resources.keys()].filter((key) => scope.hasResource(key)) : [];
+    const items = rows.map(await viewer(context, contacts));
+    return { revision, items, nowMs: contacts?.nowMs ?? null, ...servicesField(state, own) };
   },
 });
 

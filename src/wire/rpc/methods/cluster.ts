@@ -5,12 +5,13 @@ import { EvenkeelError } from '../../../errors.ts';
 import type { StateView } from '../../../state/index.ts';
 import { isMissing } from '../../../views/broker-modes.ts';
 import { deploysNow, leaderHint } from '../leader-hint.ts';
-import { counterSchema } from '../schemas/common.ts';
+import { counterSchema, onlyServicesSchema } from '../schemas/common.ts';
 import { defineRead, type RpcContext } from '../method.ts';
 import { postponedSchema } from '../schemas/plan.ts';
 import { deploysSchema } from '../schemas/conditions.ts';
 import { askMembers, MEMBER_TIMEOUT_MS, memberRowSchema } from '../../../health/index.ts';
 import { applicantSchema } from './member.ts';
+import { servicesField } from '../../../views/services.ts';
 
 const placementStatus = z.object({
   paused: z.boolean().describe('whether placement is paused'),
@@ -69,6 +70,7 @@ const status = defineRead({
       .exactOptional()
       .describe('the brokers that are down, or have left and still have copies, if there are any'),
     deploys: deploysSchema.describe('the deploys under way, if there are any'),
+    onlyServices: onlyServicesSchema,
     lease: z
       .object({
         leaseMs: z.number().describe('how long a lease lasts now'),
@@ -101,6 +103,7 @@ const status = defineRead({
       placement,
       ...(missingBrokers.length > 0 && { missingBrokers }),
       ...deploys,
+      ...servicesField(state),
       ...(lease && { lease }),
       state: { bytes: state.bytes - state.history.bytes, maxBytes: context.node.maxStateBytes },
     };

@@ -6,7 +6,7 @@ import { HISTORY_EVENTS, type HistoryRow, type StateView } from '../../../state/
 import {
   completeFrom,
   filterHistory,
-  hasOnlyServices,
+  areServices,
   wordingFor,
   type HistoryFilter,
 } from '../../../views/index.ts';
@@ -80,7 +80,7 @@ const list = defineRead({
     checkNames(state, visible, params);
     const fromMs = clock.wallNow() - withinMs;
     const worded = wordingFor(state);
-    const ofServices = hasOnlyServices(state);
+    const ofServices = areServices(state);
     const found: HistoryRow[] = [];
     await inSlices(filterHistory(visible, params), clock, (row) => {
       const isInRange = row.id < before && row.id > (after ?? 0) && row.wallMs >= fromMs;

@@ -1,10 +1,16 @@
 import * as z from 'zod';
 import { deploysNow, dueLater } from '../leader-hint.ts';
-import { hasOnlyServices } from '../../../views/index.ts';
 import { defineRead, defineWrite } from '../method.ts';
 import { deploysSchema } from '../schemas/conditions.ts';
 import { laterSchema, planningSchema, postponedSchema, waitSchema } from '../schemas/plan.ts';
-import { causesSchema, counterSchema, layoutSchema, stoppedMovesSchema } from '../schemas/common.ts';
+import {
+  causesSchema,
+  counterSchema,
+  layoutSchema,
+  stoppedMovesSchema,
+  onlyServicesSchema,
+} from '../schemas/common.ts';
+import { servicesField } from '../../../views/services.ts';
 
 const progress = z.object({
   done: counterSchema.describe('how many have finished'),
@@ -49,10 +55,7 @@ const status = defineRead({
     postponed: postponedSchema,
     later: laterSchema,
     deploys: deploysSchema.describe('the deploys under way, if there are any'),
-    onlyServices: z
-      .literal(true)
-      .optional()
-      .describe('present if the cluster has only services and their workers'),
+    onlyServices: onlyServicesSchema,
     timeLeftMs: counterSchema
       .nullable()
       .describe(
@@ -64,7 +67,7 @@ const status = defineRead({
     ...(await context.askLeader('placement.progress', {})),
     later: await dueLater(context),
     ...(await deploysNow(context)),
-    ...(hasOnlyServices(context.node.state) && { onlyServices: true as const }),
+    ...servicesField(context.node.state),
   }),
 });
 

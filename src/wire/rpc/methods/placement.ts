@@ -27,6 +27,7 @@ import {
   policySchema,
   resourceKeySchema,
   stopSchema,
+  onlyServicesSchema,
 } from '../schemas/common.ts';
 import { conditionsNow, dueLater } from '../leader-hint.ts';
 import { defineRead, defineWrite, type RpcContext } from '../method.ts';
@@ -49,6 +50,7 @@ import { LAYOUT_METHODS } from './layout.ts';
 import { SHARE_METHODS } from './shares.ts';
 import { STOP_METHODS } from './stop.ts';
 import { zoneFields, zoneRisksSchema } from '../schemas/zones.ts';
+import { servicesField } from '../../../views/services.ts';
 
 const counts = z.record(z.string(), counterSchema);
 const bytes = z.record(z.string(), z.number());
@@ -138,6 +140,7 @@ const levels = defineRead({
   answer: {
     ...levelsAnswer,
     load: loadSchema.optional().describe('the smoothed load of brokers and shards'),
+    onlyServices: onlyServicesSchema,
   },
   http: { verb: 'GET', path: '/placement/levels' },
   async handler({ node: { state }, clock, admitLarge }, { by, omitZeros, omitLeaders, broker }) {
@@ -153,6 +156,7 @@ const levels = defineRead({
     return {
       revision,
       ...(omitZeros || broker !== undefined ? sparse : await addZerosLater(sparse, clock)),
+      ...servicesField(state, Object.keys(counts.leaders)),
       ...(load && { load: { ...load, resources: asked(load.resources) } }),
     };
   },
@@ -317,6 +321,7 @@ const plan = defineRead({
     paused: z.boolean().describe('whether placement is paused'),
     planningForMs: planningSchema,
     postponed: postponedSchema,
+    onlyServices: onlyServicesSchema,
   },
   http: { verb: 'GET', path: '/placement/plan' },
   async handler(context, { omitZeros, omitRivals }) {
@@ -324,12 +329,17 @@ const plan = defineRead({
     const plan = await context.askLeader('placement.plan', { omitRivals });
     const count = new MoveCount();
     await inSlices(plan.moves, context.clock, (move) => count.add(move));
+    const totals = count.totals();
     return {
       ...plan,
+      ...servicesField(
+        context.node.state,
+        Object.keys(plan.moves.length > 0 ? totals.byResource : plan.levels.leaders),
+      ),
       levels: omitZeros ? plan.levels : await addZerosLater(plan.levels, context.clock),
       objectiveParts: objectivePartsOf(plan.layout),
       later: await dueLater(context),
-      totals: count.totals(),
+      totals,
       paused: context.node.state.policy.paused,
     };
   },

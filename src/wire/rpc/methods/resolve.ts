@@ -4,8 +4,16 @@ import { Conditions } from '../../../views/index.ts';
 import { checkServed, findLeader } from '../../broker/resolve.ts';
 import { conditionsNow } from '../leader-hint.ts';
 import { defineRead } from '../method.ts';
-import { counterSchema, idSchema, kindSchema, nameSchema, shardSchema } from '../schemas/common.ts';
+import {
+  counterSchema,
+  idSchema,
+  kindSchema,
+  nameSchema,
+  shardSchema,
+  onlyServicesSchema,
+} from '../schemas/common.ts';
 import { conditionSchema } from '../schemas/conditions.ts';
+import { servicesField } from '../../../views/services.ts';
 
 const resolve = defineRead({
   role: 'view',
@@ -27,6 +35,7 @@ const resolve = defineRead({
     condition: conditionSchema
       .optional()
       .describe('whether it is served; if that is unknown, the leader is the best guess'),
+    onlyServices: onlyServicesSchema,
   },
   http: { verb: 'GET', path: '/resources/{kind}/{name}/resolve' },
   async handler(context, { kind, name, key = null, shard = null }) {
@@ -41,7 +50,7 @@ const resolve = defineRead({
     // Without a quorum the condition is unknown, but the rows alone may still show that the owner does not
     // serve the shard.
     checkServed(answer, known.observed ? condition : Conditions.byRows(known.state).of(answer.shard));
-    return { ...answer, condition };
+    return { ...answer, condition, ...servicesField(known.state, [`${kind}:${name}`]) };
   },
 });
 

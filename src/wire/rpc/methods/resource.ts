@@ -7,7 +7,7 @@ import {
   resourceRow,
   worksOn,
 } from '../../../../placement/model/index.ts';
-import { isForWorkers, selects, type Selection } from '../../../command/index.ts';
+import { selects, type Selection } from '../../../command/index.ts';
 import { notFound, EvenkeelError } from '../../../errors.ts';
 import type { ResourceRow } from '../../../state/index.ts';
 import { brokerShortage, warning } from '../broker-shortage.ts';
@@ -24,9 +24,13 @@ import {
 } from '../schemas/common.ts';
 import { defineRead, defineWrite } from '../method.ts';
 import { mapInSlices } from '../../../platform/slices.ts';
+import { isService } from '../../../../placement/model/resource/resource.ts';
 
 const resourceItem = resourceRowSchema
-  .extend({ resourceRevision: counterSchema.describe('the revision of its last change') })
+  .extend({
+    resourceRevision: counterSchema.describe('the revision of its last change'),
+    isService: z.literal(true).optional().describe('present if its shards run on workers'),
+  })
   .meta({ id: 'ResourceItem' });
 export type ResourceItem = z.output<typeof resourceItem>;
 const byName = {
@@ -42,7 +46,11 @@ const expectedRevision = counterSchema
  * pass as `expectedRevision`.
  */
 function resourceView(row: ResourceRow): ResourceItem {
-  return Object.assign(resourceRow(row), { resourceRevision: row.revision });
+  return Object.assign(
+    resourceRow(row),
+    { resourceRevision: row.revision },
+    isService(row) && { isService: true as const },
+  );
 }
 
 const list = defineRead({
@@ -79,7 +87,7 @@ const show = defineRead({
     const row = state.resources.get(resourceKey({ kind, name }));
     if (row === undefined) throw notFound(kind, name);
     const resource = resourceView(row);
-    if (!isForWorkers(row)) return { resource };
+    if (!isService(row)) return { resource };
     const running = [...state.brokers.values()].filter(
       (each) => isServing(each) && worksOn(each.labels, resourceKey(row)),
     );

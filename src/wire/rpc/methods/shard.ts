@@ -10,7 +10,6 @@ import {
   tooFewInSync,
   type Assignment,
   type ResourceKind,
-  isService,
 } from '../../../../placement/model/index.ts';
 import { EvenkeelError, notFound } from '../../../errors.ts';
 import type { AnswerOf } from '../../../node/index.ts';
@@ -36,8 +35,10 @@ import {
   kindSchema,
   nameSchema,
   shardSchema,
+  onlyServicesSchema,
 } from '../schemas/common.ts';
 import { conditionSchema } from '../schemas/conditions.ts';
+import { copiesInSync } from '../../../views/in-sync.ts';
 import { keyHasText } from '../../../views/key-search.ts';
 import { leadershipLines } from '../../../views/leadership.ts';
 import { moveStepText } from '../../../views/move-text.ts';
@@ -51,6 +52,7 @@ import {
 } from '../schemas/plan.ts';
 import { mapInSlices, inSlices, inTurns } from '../../../platform/slices.ts';
 import type { Scope } from '../../../access/index.ts';
+import { servicesField } from '../../../views/services.ts';
 
 /** The most assignments in one result. `next` is then the shard after which the next call goes on. */
 export const MAX_SHARD_ROWS = 10_000;
@@ -99,6 +101,13 @@ function* assignmentsInOrder(state: StateView, wanted: Wanted): Generator<Assign
     }
   }
 }
+
+const upInSyncSchema = z
+  .record(z.string(), z.array(z.string()).readonly())
+  .optional()
+  .describe(
+    'by shard: `inSync` without the brokers that are down, where that differs. Only these copies count as in sync',
+  );
 
 const list = defineRead({
   role: 'view',
@@ -150,6 +159,8 @@ const list = defineRead({
       .record(z.string(), z.enum(SHARD_PROBLEMS))
       .optional()
       .describe('with `unhealthy` or `withProblems`: the worst problem of each item that has one, by shard'),
+    upInSync: upInSyncSchema,
+    onlyServices: onlyServicesSchema,
     refusingAppends: z
       .array(z.string())
       .optional()
@@ -180,7 +191,14 @@ const list = defineRead({
       return assignmentRow(row);
     });
     const judged = withProblems || unhealthy ? listProblems(state, page, conditions) : null;
-    const answer = { revision, items, next, conditions, ...(withProblems && judged) };
+    const answer = {
+      revision,
+      items,
+      next,
+      conditions,
+      ...notesOn(state, page),
+      ...(withProblems && judged),
+    };
     if (!unhealthy) return answer;
     return { ...answer, problems: judged?.problems, unplaced: countUnplaced(state, scope) };
   },
@@ -256,8 +274,25 @@ function isUnhealthy(found: ShardCondition | undefined): boolean {
   return found !== undefined && found.condition !== 'unwanted';
 }
 
-function refusesAppends(state: StateView, { shard, inSync }: AssignmentRow): boolean {
-  return tooFewInSync(inSync, state.resources.get(splitShard(shard).resource) ?? {}) !== null;
+function refusesAppends(state: StateView, row: AssignmentRow): boolean {
+  const resource = state.resources.get(splitShard(row.shard).resource);
+  return tooFewInSync(copiesInSync(row, state.brokers), resource ?? {}) !== null;
+}
+
+/** Returns what a reader needs beside these rows in order to show them. */
+function notesOn(
+  state: StateView,
+  rows: readonly Pick<AssignmentRow, 'shard' | 'inSync'>[],
+): { upInSync?: Record<string, readonly string[]>; onlyServices?: true } {
+  const differing = rows.flatMap((row) => {
+    const copies = copiesInSync(row, state.brokers);
+    return copies.length === row.inSync.length ? [] : [[row.shard, copies] as const];
+  });
+  const resources = rows.map(({ shard }) => splitShard(shard).resource);
+  return {
+    ...(differing.length > 0 && { upInSync: Object.fromEntries(differing) }),
+    ...servicesField(state, resources),
+  };
 }
 
 function listProblems(
@@ -325,6 +360,8 @@ const show = defineRead({
   answer: {
     assignment: assignmentRowSchema.describe('where the shard is'),
     condition: conditionSchema.optional().describe('whether it is served'),
+    upInSync: upInSyncSchema,
+    onlyServices: onlyServicesSchema,
     decision: decision
       .nullable()
       .describe('the decision that last placed or moved it; `null` if it was imported'),
@@ -352,6 +389,7 @@ const show = defineRead({
     return {
       assignment: assignmentRow(row),
       condition: known.of(shard, row),
+      ...notesOn(state, [row]),
       decision: row.decision,
       ...(catchUps && { catchUps }),
     };
@@ -369,6 +407,8 @@ const explain = defineRead({
     shard: shardSchema,
     assignment: assignmentRowSchema.nullable().describe('where the shard is; `null` if it is not placed yet'),
     condition: conditionSchema.optional().describe('whether it is served'),
+    upInSync: upInSyncSchema,
+    onlyServices: onlyServicesSchema,
     decision: decision.nullable().describe('the decision that last placed or moved it'),
     place: z.array(z.string()).describe('why it is there, for people'),
     moves: z.array(plannedMoveSchema).describe('the moves between its row and its aim'),
@@ -403,10 +443,10 @@ const explain = defineRead({
     const events = context.node.state.history.list();
     const known = await conditionsNow(context, shard);
     const nowMs = known.observed?.nowMs ?? null;
-    const { brokers, resources } = context.node.state;
+    const { brokers } = context.node.state;
     const holders = (explained.assignment?.replicas ?? []).flatMap((id) => brokers.get(id) ?? []);
-    const resource = resources.get(splitShard(shard).resource);
-    const ofService = resource !== undefined && isService(resource);
+    const notes = notesOn(context.node.state, [explained.assignment ?? { shard, inSync: [] }]);
+    const ofService = notes.onlyServices === true;
     const move = explained.assignment?.move;
     const place = [
       ...explained.place,
@@ -417,6 +457,7 @@ const explain = defineRead({
     const copyStates = known.observed?.copies?.map(({ shard: _shard, ...copy }) => copy);
     return {
       ...explained,
+      ...notes,
       ...(copyStates && { copyStates }),
       condition: known.of(shard),
       offsets: withAge(explained.offsets, nowMs),

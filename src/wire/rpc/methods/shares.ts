@@ -8,6 +8,7 @@ import { defineRead } from '../method.ts';
 import { counterSchema, resourceKeySchema } from '../schemas/common.ts';
 import { zoneFields } from '../schemas/zones.ts';
 
+const MAX_LIST_CHARS = 8_192;
 const MAX_PAGE_ROWS = 200;
 const MAX_SEARCH_CHARS = 512;
 
@@ -36,6 +37,7 @@ const shares = defineRead({
         'only resources whose key contains this text, in any letter case. The prefix `stream:` counts only if the text has a colon',
       ),
     resource: resourceKeySchema.optional().describe('only this resource, such as `orders` or `cache:kv`'),
+    resources: z.string().max(MAX_LIST_CHARS).optional().describe('only these keys, separated by commas'),
     offset: counterSchema.default(0).describe('leave out this many rows'),
     limit: z.int().min(0).max(MAX_PAGE_ROWS).default(50).describe('the most rows to return'),
   },
@@ -52,14 +54,18 @@ const shares = defineRead({
   http: { verb: 'GET', path: '/placement/shares' },
   async handler(
     { node: { state }, clock, admitLarge, scope },
-    { by, search = '', resource: only, offset, limit },
+    { by, search = '', resource: only, resources, offset, limit },
   ) {
     await admitLarge();
     const { revision } = state;
     return withShares(state, clock, async (table) => {
       const ranking = await rankShares(table, by, clock);
+      const listed = resources?.split(',');
       const found = ranking.filter(
-        ({ resource }) => (only ?? resource) === resource && keyHasText(resource, search),
+        ({ resource }) =>
+          (only ?? resource) === resource &&
+          listed?.includes(resource) !== false &&
+          keyHasText(resource, search),
       );
       // A limited caller has named one resource, and sees only its workers.
       const isShown = table.brokers.map(({ id }) => scope.hasBroker(state.brokers.get(id)));

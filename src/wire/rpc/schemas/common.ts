@@ -109,3 +109,10 @@ export const stoppedMovesSchema = stopSchema.extend({
   needed: counterSchema.describe('the moves of drains and re-replication that wait for its end'),
   optional: counterSchema.describe('the other moves that wait for its end'),
 });
+
+export const onlyServicesSchema = z
+  .literal(true)
+  .optional()
+  .describe(
+    'present if the answer is only about services, whose brokers are workers and whose leaders are owners',
+  );

@@ -24,6 +24,7 @@ export const deploysSchema = z
         leftMs: counterSchema.describe(
           'the time until all releases share the shards, unless another new worker joins',
         ),
+        isHalted: z.literal(true).optional().describe('present if the rollout of that release is halted'),
       })
       .meta({ id: 'Deploy' }),
   )
