@@ -171,6 +171,10 @@ export function BrokerDialog({
     verb === 'Drain' && isGone(data?.broker ?? seen) && !isWorker(seen) && data?.broker.copies !== 0;
   const offered = {
     ...action(id, terms),
+    ...(verb === 'End maintenance' &&
+      isGone(data?.broker ?? seen) && {
+        effect: `${id} does not run, so it gets nothing back yet. Without maintenance, what it has is replaced if it stays away.`,
+      }),
     ...(waits && {
       effect: `${deadDrainText(id)}.`,
       done: `The drain of ${id} waits, because ${id} does not run.`,

@@ -6,11 +6,12 @@ import { bytesText } from '../../../src/platform/text/byte-sizes.ts';
 import { linkLines } from '../../../src/protocol/link-text.ts';
 import { drainLines, findingLines, modeLines } from '../../../src/views/broker-modes.ts';
 import { durationText } from '../../../src/views/duration.ts';
+import { percentText, slownessLines, timeText } from '../../../src/views/slowness-text.ts';
 import { href } from '../data/route.ts';
 import { offsetOf, shareText } from '../heat/cells.ts';
 import { Badge, BrokerLink, Sentence } from '../ui/parts.tsx';
 import type { Column } from '../ui/table.tsx';
-import { compactText, counted, HARM, numberText, shortName } from '../ui/text.ts';
+import { compactText, counted, HARM, numberText, shortName, withShortNames } from '../ui/text.ts';
 import type { Loads } from './reads.ts';
 import { isGone, isWorker, labelTexts, servicesOf, stateOf, type BrokerItem } from './state.ts';
 
@@ -26,12 +27,15 @@ export function notesOf(broker: BrokerItem, nowMs: number | null): string[] {
   return [
     ...drainLines(broker, broker.copies),
     ...modeLines(broker, nowMs),
-    ...findingLines(broker),
+    ...findingLines(broker).map(withShortNames),
+    ...slownessLines(broker),
     ...linkLines(broker.brokenLinks ?? [], new Map([[broker.id, broker]])),
     ...(isDue
       ? [`its copies are replaced in ${durationText(restoreAtMs - nowMs)}, if other brokers can take them`]
       : []),
-    ...(outOfSync === 0 || isWorker(broker) ? [] : [`${counted(outOfSync, 'copy', 'copies')} out of sync`]),
+    ...(outOfSync === 0 || isWorker(broker) || isGone(broker)
+      ? []
+      : [`${counted(outOfSync, 'copy', 'copies')} out of sync`]),
   ];
 }
 
@@ -169,6 +173,29 @@ export function measureColumns(loads: Loads | undefined): Column<BrokerItem>[] {
     ...(loads.busiest === null ? [] : [load]),
     ...(loads.brokers.some(({ sizeBytes }) => sizeBytes > 0) ? [size] : []),
   ];
+}
+
+/** The wait of appends, and the failures and time of requests, each only if some broker has it. */
+export function speedColumns(brokers: readonly BrokerItem[]): Column<BrokerItem>[] {
+  const column = (
+    name: string,
+    read: (broker: BrokerItem) => number | undefined,
+    format: (amount: number) => string,
+  ): Column<BrokerItem>[] => {
+    const cell = (broker: BrokerItem): string => (read(broker) === undefined ? '–' : format(read(broker)!));
+    return brokers.some((broker) => read(broker) !== undefined)
+      ? [{ name, kind: 'number', sortBy: read, cell }]
+      : [];
+  };
+  return [
+    ...column('Appends wait', ({ followerWait }) => followerWait?.waitMs, timeText),
+    ...column('Failed', failedShare, percentText),
+    ...column('Time', ({ requests }) => requests?.typicalMs, timeText),
+  ];
+}
+
+export function failedShare({ requests }: BrokerItem): number | undefined {
+  return requests?.count ? requests.failed / requests.count : undefined;
 }
 
 export function leaseText({ connected, heardAgoMs }: BrokerItem): string {

@@ -2,9 +2,20 @@ import { hasDeparted, releaseOf, type Broker } from '../../../placement/model/in
 import { hasWorkerLabel, namedResources } from '../../../placement/model/broker/workers.ts';
 import type { AdminResult } from '../../../src/client/index.ts';
 import { diskState, stateWords, type Known } from '../../../src/views/broker-state.ts';
+import { slownessLines } from '../../../src/views/slowness-text.ts';
+import { concernsOf } from '../health/concerns.ts';
+import type { Check } from '../health/verdict.ts';
 import { compareNames, HARM, shortName, type Tone } from '../ui/text.ts';
 
-export type BrokerItem = AdminResult<'broker.list'>['items'][number];
+export type BrokerItem = AdminResult<'broker.list'>['items'][number] & {
+  /** The failing checks of health that name the broker. */
+  readonly concerns?: readonly Check[];
+};
+
+export function withConcerns(broker: BrokerItem, checks: readonly Check[]): BrokerItem {
+  const concerns = concernsOf(checks, { brokers: [broker.id] });
+  return concerns.length === 0 ? broker : { ...broker, concerns };
+}
 
 /** What the page calls the members of a fleet. */
 export interface Nouns {
@@ -68,7 +79,9 @@ export function stateOf(broker: BrokerItem): { readonly text: string; readonly t
     ...(isSilent(broker) ? ['not connected'] : []),
     ...modesOf(broker),
     ...(isCut ? [`cannot be reached from ${cutFrom.join(', ')}`] : []),
+    ...(broker.concerns?.some(({ name }) => name === 'modes') ? ['must not stop yet'] : []),
   ];
+  if (modes.length === 0 && broker.concerns) modes.push('needs attention');
   const text = modes.join(', ');
   if (modes.length === 0) return { text: 'live', tone: 'good' };
   if (isMissed(broker) && broker.leaders > 0) return { text, tone: 'bad' };
@@ -78,6 +91,8 @@ export function stateOf(broker: BrokerItem): { readonly text: string; readonly t
       isMissed(broker) ||
       isSilent(broker) ||
       failsCheck ||
+      broker.concerns ||
+      slownessLines(broker).length > 0 ||
       isCut ||
       broker.unreachable === true ||
       diskState(broker) ||

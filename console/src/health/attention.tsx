@@ -30,16 +30,21 @@ export function Attention({ checks }: { readonly checks: readonly Check[] }): JS
           <Facts facts={passed.map(({ name, detail }) => [name, <Sentence key={name} text={detail} />])} />
         </details>
       </section>
-      {findings.length > 0 && (
-        <Card title="Needs attention">
-          <ul class="findings">
-            {findings.map((finding) => (
-              <FindingLine key={finding.name} finding={finding} />
-            ))}
-          </ul>
-        </Card>
-      )}
+      <Findings findings={findings} />
     </>
+  );
+}
+
+export function Findings({ findings }: { readonly findings: readonly Finding[] }): JSX.Element | null {
+  if (findings.length === 0) return null;
+  return (
+    <Card title="Needs attention">
+      <ul class="findings">
+        {findings.map((finding) => (
+          <FindingLine key={finding.name} finding={finding} />
+        ))}
+      </ul>
+    </Card>
   );
 }
 
@@ -59,7 +64,7 @@ function FindingLine({ finding }: { readonly finding: Finding }): JSX.Element {
       </div>
       <div class="row">
         {!isFile && <Command line={command} />}
-        {link && (
+        {link && link.href !== decodeURI(location.hash) && (
           <a class="strong" href={link.href}>
             {link.text}
           </a>

@@ -65,6 +65,8 @@ function linkOf({ consoleView: view, findings = [], moreFindings }: Check): Link
     const [value, ...others] = new Set(findings.map(({ fields }) => fields[field]));
     return typeof value === 'string' && others.length === 0 && !moreFindings ? value : undefined;
   };
+  const halted = findings.find(({ code }) => code === 'rollout_halted')?.fields['resource'];
+  if (typeof halted === 'string') return { text: 'See the service', href: `#/resource/${halted}` };
   const [broker, service] = [only('broker'), only('resource')];
   // A broker that the cluster has refused has no page.
   const hasPage = !findings.some(({ code }) => code === 'broker_refused');

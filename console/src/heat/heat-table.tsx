@@ -1,5 +1,5 @@
 import type { ComponentChildren, JSX } from 'preact';
-import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
+import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { byFleet } from '../brokers/reads.ts';
 import { href as hrefOf } from '../data/route.ts';
 import type { Cell, Column, HeatRow } from './cells.ts';
@@ -65,45 +65,64 @@ export function HeatTable({
     NAME_CHARS[innerWidth <= NARROW_PX ? 'narrow' : isHalf ? 'half' : 'whole'],
   );
   const span = { columns, left, right };
+  const frame = useRef<HTMLDivElement>(null);
+  const [isCut, setCut] = useState(false);
+  // A phone shows no scroll bar, and the map may happen to end between two columns.
+  useLayoutEffect(() => {
+    const element = frame.current!;
+    const observer = new ResizeObserver(() =>
+      setCut(element.scrollWidth - element.clientWidth > widthPx / 2),
+    );
+    observer.observe(element);
+    return () => observer.disconnect();
+  }, [columns.length, widthPx]);
   return (
-    <div
-      class={`heat scroll ${window ? 'tall' : ''} ${columns.length <= FEW_BROKERS ? 'few' : ''}`}
-      role="group"
-      aria-label={label}
-      tabIndex={0}
-      style={{
-        '--row': `${ROW_PX}px`,
-        '--columns': columns.length,
-        '--longest-name': `${LETTER_PX * Math.max(0, ...names.map(({ length }) => length))}px`,
-        '--cell': `${widthPx}px`,
-      }}
-      onScroll={({ currentTarget: { scrollLeft, scrollTop } }) => {
-        setSteps(Math.floor(scrollLeft / widthPx / COLUMN_STEP));
-        onScroll?.(scrollTop);
-      }}
-      onKeyDown={moveFocus}
-    >
-      <table aria-label={label}>
-        <colgroup>
-          <col class="name" />
-          <col class="summary" />
-          <col span={Math.max(1, columns.length)} />
-        </colgroup>
-        <thead>
-          {heads}
-          {totals.map((row) => (
-            <Row key={row.name} row={row} name={row.name} {...span} />
-          ))}
-        </thead>
-        <tbody>
-          <Gap rows={first} />
-          {rows.map((row, i) => (
-            <Row key={row.name} row={row} name={names[i]!} {...span} />
-          ))}
-          <Gap rows={count - first - rows.length} />
-        </tbody>
-      </table>
-    </div>
+    <>
+      {isCut && (
+        <p class="scroll-hint muted">
+          Scroll sideways to see all {columns.length} {byFleet('brokers', 'workers')}.
+        </p>
+      )}
+      <div
+        ref={frame}
+        class={`heat scroll ${window ? 'tall' : ''} ${columns.length <= FEW_BROKERS ? 'few' : ''}`}
+        role="group"
+        aria-label={label}
+        tabIndex={0}
+        style={{
+          '--row': `${ROW_PX}px`,
+          '--columns': columns.length,
+          '--longest-name': `${LETTER_PX * Math.max(0, ...names.map(({ length }) => length))}px`,
+          '--cell': `${widthPx}px`,
+        }}
+        onScroll={({ currentTarget: { scrollLeft, scrollTop } }) => {
+          setSteps(Math.floor(scrollLeft / widthPx / COLUMN_STEP));
+          onScroll?.(scrollTop);
+        }}
+        onKeyDown={moveFocus}
+      >
+        <table aria-label={label}>
+          <colgroup>
+            <col class="name" />
+            <col class="summary" />
+            <col span={Math.max(1, columns.length)} />
+          </colgroup>
+          <thead>
+            {heads}
+            {totals.map((row) => (
+              <Row key={row.name} row={row} name={row.name} {...span} />
+            ))}
+          </thead>
+          <tbody>
+            <Gap rows={first} />
+            {rows.map((row, i) => (
+              <Row key={row.name} row={row} name={names[i]!} {...span} />
+            ))}
+            <Gap rows={count - first - rows.length} />
+          </tbody>
+        </table>
+      </div>
+    </>
   );
 }
 

@@ -3,15 +3,27 @@ import { useState } from 'preact/hooks';
 import { releaseOf } from '../../../placement/model/index.ts';
 import type { AdminResult } from '../../../src/client/index.ts';
 import { bytesText } from '../../../src/platform/text/byte-sizes.ts';
+import { percentText, timeText } from '../../../src/views/slowness-text.ts';
 import { BrokerButtons, BrokerDialog, type Asked } from '../brokers/actions.tsx';
-import { leaseText, loadShareText, notesOf } from '../brokers/columns.tsx';
+import { failedShare, leaseText, loadShareText, notesOf } from '../brokers/columns.tsx';
 import { DrainWait } from '../brokers/drain-wait.tsx';
 import type { Loads } from '../brokers/reads.ts';
-import { isGone, isWorker, labelTexts, servicesOf, stateOf, type BrokerItem } from '../brokers/state.ts';
+import {
+  isGone,
+  isWorker,
+  labelTexts,
+  servicesOf,
+  stateOf,
+  withConcerns,
+  type BrokerItem,
+} from '../brokers/state.ts';
 import { useQuery } from '../data/query.ts';
 import { href, type Route } from '../data/route.ts';
 import { isLimited, mayOperate, session } from '../data/session.ts';
 import { useStore } from '../data/store.ts';
+import { Findings } from '../health/attention.tsx';
+import { concernsOf } from '../health/concerns.ts';
+import { useChecks } from '../health/health.ts';
 import { LatestEvents } from '../history/latest-events.tsx';
 import { SomeShards } from '../shards/some-shards.tsx';
 import { Loaded } from '../ui/loaded.tsx';
@@ -29,6 +41,7 @@ export function Broker({ subject: id }: Route): JSX.Element {
   const signedIn = useStore(session);
   const [asked, setAsked] = useState<Asked | null>(null);
   const row = query.data?.broker;
+  const checks = useChecks();
   return (
     <Page
       title={id || 'Broker'}
@@ -46,7 +59,8 @@ export function Broker({ subject: id }: Route): JSX.Element {
         {({ broker, nowMs }) => (
           <>
             <RoleNote acts="drain or cordon it, or begin its maintenance" />
-            <Figures broker={broker} nowMs={nowMs} loads={levels?.load} />
+            <Figures broker={withConcerns(broker, checks)} nowMs={nowMs} loads={levels?.load} />
+            <Findings findings={concernsOf(checks, { brokers: [id] })} />
             {broker.drain && !isGone(broker) && !isLimited() && <DrainWait id={id} />}
             <div class="halves">
               <Led broker={broker} levels={levels} />
@@ -106,6 +120,7 @@ function Figures(props: {
             {outOfSync > 0 ? `${numberText(outOfSync)} out of sync` : isGone(broker) ? '' : 'all in sync'}
           </Figure>
         )}
+        <Speed broker={broker} />
         {loads?.busiest && measured && (
           <Figure
             label="Load"
@@ -131,6 +146,38 @@ function Figures(props: {
           <Sentence text={note.startsWith('it') ? capitalized(note) : note} />
         </p>
       ))}
+    </>
+  );
+}
+
+function Speed({ broker }: { readonly broker: BrokerItem }): JSX.Element {
+  const { followerWait, requests, outlier } = broker;
+  const share = failedShare(broker);
+  return (
+    <>
+      {followerWait && (
+        <Figure
+          label="Appends wait"
+          value={timeText(followerWait.waitMs)}
+          tone={followerWait.usualMs !== undefined && 'warn'}
+        >
+          for its copies, typically
+        </Figure>
+      )}
+      {share !== undefined && (
+        <Figure label="Failed" value={percentText(share)} tone={outlier?.failures !== undefined && 'warn'}>
+          of its last {counted(requests?.count ?? 0, 'request')}
+        </Figure>
+      )}
+      {requests?.typicalMs !== undefined && (
+        <Figure
+          label="Time"
+          value={timeText(requests.typicalMs)}
+          tone={outlier?.time !== undefined && 'warn'}
+        >
+          until an answer begins, typically
+        </Figure>
+      )}
     </>
   );
 }

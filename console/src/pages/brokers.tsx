@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { BrokerButtons, BrokerDialog, type Asked } from '../brokers/actions.tsx';
-import { identityColumns, LEASE, measureColumns, shareColumn } from '../brokers/columns.tsx';
+import { identityColumns, LEASE, measureColumns, shareColumn, speedColumns } from '../brokers/columns.tsx';
 import { BROKERS, COPY_TOTALS, fleetNouns, LEADER_TOTALS, useBrokers, useLoads } from '../brokers/reads.ts';
 import { nounsOf, searchTexts, troubledFirst, type BrokerItem } from '../brokers/state.ts';
 import { both, useQuery } from '../data/query.ts';
@@ -52,6 +52,7 @@ export function Brokers({ query }: Route): JSX.Element {
               ? [shareColumn('Copies', { ids: copies.brokers, row: copies.total }, (broker) => ({ broker }))]
               : []),
             ...measureColumns(loads),
+            ...speedColumns(found),
             ...(signedIn.identity?.file === null ? [LEASE] : []),
             ...(mayOperate(signedIn) ? [actions] : []),
           ];

@@ -15,7 +15,7 @@ import { costText, headline, MoveList, MovesByReason } from '../plan/moves.tsx';
 import { POLICY, PolicyCard } from '../plan/policy.tsx';
 import { PriceCards } from '../plan/price.tsx';
 import { PLACEMENT_STATUS, Progress } from '../plan/progress.tsx';
-import { sidesOf } from '../plan/sides.ts';
+import { mostMoved, sidesOf } from '../plan/sides.ts';
 import { Confirm, type Action } from '../ui/confirm.tsx';
 import { Loaded } from '../ui/loaded.tsx';
 import { Card, Empty, Loading, Page } from '../ui/parts.tsx';
@@ -23,9 +23,8 @@ import { RoleNote } from '../ui/role-note.tsx';
 import { timeText } from '../ui/text.ts';
 
 export const PLAN = readOf('placement.plan', { omitZeros: true, omitRivals: true });
-const COMPARED = readOf('placement.shares', { limit: COMPARED_STREAMS });
 /** Without the plan itself, which only a small cluster reads ahead. */
-export const PLAN_READS = [PLACEMENT_STATUS, COMPARED, COPY_TOTALS, BROKERS, POLICY];
+export const PLAN_READS = [PLACEMENT_STATUS, COPY_TOTALS, BROKERS, POLICY];
 
 type Planned = AdminResult<'placement.plan'>;
 
@@ -98,7 +97,10 @@ export function Plan(): JSX.Element {
 }
 
 function Outlook({ plan }: { readonly plan: Planned }): JSX.Element {
-  const leaders = useQuery(...COMPARED);
+  const leaders = useQuery('placement.shares', {
+    resources: mostMoved(plan).join(),
+    limit: COMPARED_STREAMS,
+  });
   const copies = useQuery(...COPY_TOTALS);
   const brokers = useBrokers();
   const readAtMs = useMemo(Date.now, [plan]);

@@ -1,13 +1,22 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import type { Resource as Row } from '../../../placement/model/index.ts';
+import { useBrokers } from '../brokers/reads.ts';
 import { both, useQuery } from '../data/query.ts';
 import { href, type Route } from '../data/route.ts';
 import { isLimited } from '../data/session.ts';
+import { Findings } from '../health/attention.tsx';
+import { useChecks } from '../health/health.ts';
+import type { Finding } from '../health/verdict.ts';
 import { LatestEvents } from '../history/latest-events.tsx';
 import { Members } from '../resources/members.tsx';
 import { Settings } from '../resources/settings.tsx';
-import { isService, kindOf, resourceStateOf, type Replication } from '../resources/state.ts';
+import {
+  kindOf,
+  resourceConcerns,
+  resourceStateOf,
+  type Replication,
+  type Resource as Row,
+} from '../resources/state.ts';
 import { KeyOwner } from '../search/key-owner.tsx';
 import { ParkedShards } from '../shards/parked.tsx';
 import { SomeShards } from '../shards/some-shards.tsx';
@@ -22,6 +31,7 @@ export function Resource({ subject }: Route): JSX.Element {
   const shown = useQuery('resource.show', { kind, name });
   const replication = useQuery('placement.replication', { resource: key, omitLeaders: true });
   const row = shown.data?.resource;
+  const concerns = resourceConcerns(key, useChecks(), useBrokers().data?.items ?? []);
   return (
     <Page
       title={shortName(key) || 'Resource'}
@@ -36,9 +46,10 @@ export function Resource({ subject }: Route): JSX.Element {
       <Loaded query={both(shown, replication)}>
         {([{ resource }, { items }]) => (
           <>
-            {items[0] && <Figures resource={resource} counts={items[0]} />}
-            {isService(resource) && <Parked resource={resource} />}
-            {(isService(resource) || !isLimited()) && <Members resource={resource} />}
+            {items[0] && <Figures resource={resource} counts={items[0]} concerns={concerns} />}
+            <Findings findings={concerns} />
+            {resource.isService && <Parked resource={resource} />}
+            {(resource.isService || !isLimited()) && <Members resource={resource} />}
             <div class="halves">
               <Settings resource={resource} />
               <KeyLookup resource={key} />
@@ -55,9 +66,11 @@ export function Resource({ subject }: Route): JSX.Element {
 function Figures({
   resource,
   counts,
+  concerns,
 }: {
   readonly resource: Row;
   readonly counts: Replication;
+  readonly concerns: readonly Finding[];
 }): JSX.Element {
   const { copiesInSync, copiesWanted, short } = counts;
   const {
@@ -67,14 +80,19 @@ function Figures({
     starting = 0,
     handing_over: moving = 0,
   } = counts.conditions ?? {};
-  const { text, tone } = resourceStateOf(counts);
+  const { text, tone } = resourceStateOf(counts, concerns);
   const unhealthy = href('shards', {
     resource: counts.resource,
     [tone === 'bad' ? 'affected' : 'unhealthy']: 'yes',
   });
   return (
     <dl class="figures">
-      <Figure label="State" value={text} tone={tone} href={tone === 'good' ? undefined : unhealthy} />
+      <Figure
+        label="State"
+        value={text}
+        tone={tone}
+        href={served < resource.shards || short > 0 ? unhealthy : undefined}
+      />
       <Figure
         label="Shards served"
         value={
@@ -84,7 +102,7 @@ function Figures({
       >
         {starting + moving > 0 && `${numberText(starting + moving)} starting or in a hand-over`}
       </Figure>
-      {!isService(resource) && (
+      {!resource.isService && (
         <Figure
           label="Copies in sync"
           value={`${numberText(copiesInSync)} of ${numberText(copiesWanted)}`}

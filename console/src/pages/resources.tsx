@@ -1,12 +1,20 @@
 import type { JSX } from 'preact';
-import type { Resource } from '../../../placement/model/index.ts';
-import { BROKERS, byFleet } from '../brokers/reads.ts';
+import { BROKERS, byFleet, FLEET_REST_MS, useBrokers } from '../brokers/reads.ts';
 import { labelTexts } from '../brokers/state.ts';
 import { both, readOf, useQuery } from '../data/query.ts';
 import { replaceSettings, type Route } from '../data/route.ts';
+import { useChecks } from '../health/health.ts';
 import { NoResources } from '../heat/no-resources.tsx';
 import { RESOURCES } from '../resources/reads.ts';
-import { isFound, keyOf, kindOf, resourceStateOf } from '../resources/state.ts';
+import {
+  isFound,
+  keyOf,
+  kindOf,
+  resourceConcerns,
+  resourceStateOf,
+  type Resource,
+  type ResourceState,
+} from '../resources/state.ts';
 import { Loaded } from '../ui/loaded.tsx';
 import { Badge, Card, Page, ResourceLink, Search, Sentence } from '../ui/parts.tsx';
 import { Table, type Column } from '../ui/table.tsx';
@@ -15,7 +23,7 @@ import { compareNames, counted, HARM, numberText } from '../ui/text.ts';
 const REPLICATION = readOf('placement.replication', { omitLeaders: true });
 export const RESOURCES_READS = [RESOURCES, REPLICATION, BROKERS];
 
-type Row = Resource & { readonly seen: ReturnType<typeof resourceStateOf> };
+type Row = Resource & { readonly seen: ResourceState };
 
 const COLUMNS: readonly Column<Row>[] = [
   {
@@ -55,6 +63,8 @@ const COLUMNS: readonly Column<Row>[] = [
 
 export function Resources({ query }: Route): JSX.Element {
   const search = query.get('q') ?? '';
+  const failing = useChecks().filter(({ ok }) => !ok);
+  const named = useBrokers(FLEET_REST_MS).data?.items.filter(({ concerns }) => concerns) ?? [];
   return (
     <Page
       title="Resources"
@@ -68,7 +78,10 @@ export function Resources({ query }: Route): JSX.Element {
             .filter((row) => isFound(row, search))
             .map((row): Row => ({
               ...row,
-              seen: resourceStateOf(states.get(keyOf(row))),
+              seen: resourceStateOf(
+                states.get(keyOf(row)),
+                failing.length === 0 ? [] : resourceConcerns(keyOf(row), failing, named),
+              ),
             }))
             .sort((a, b) => HARM[b.seen.tone] - HARM[a.seen.tone] || compareNames(a.name, b.name));
           return (

@@ -59,7 +59,10 @@ function Results({
         {tooSmall.length === 0
           ? 'To find the owner of a key, put the name of its resource first.'
           : tooSmall
-              .map((row) => `${shortName(keyOf(row))} has only the shards 0 to ${row.shards - 1}.`)
+              .map(
+                (row) =>
+                  `${shortName(keyOf(row))} has only the shards 0 to ${row.shards - 1}. To look up a key that is a number, type a space in place of the slash.`,
+              )
               .join(' ')}
       </Empty>
     );

@@ -2,8 +2,8 @@ import type { JSX } from 'preact';
 import type { AdminResult } from '../../../src/client/index.ts';
 import { bytesText } from '../../../src/platform/text/byte-sizes.ts';
 import { durationText } from '../../../src/views/duration.ts';
-import { byFleet, useBrokers } from '../brokers/reads.ts';
-import { isGone, isWorker } from '../brokers/state.ts';
+import { useBrokers } from '../brokers/reads.ts';
+import { isGone } from '../brokers/state.ts';
 import { useQuery } from '../data/query.ts';
 import { href, type Route } from '../data/route.ts';
 import { session } from '../data/session.ts';
@@ -66,8 +66,8 @@ export function Shard({ subject: shard }: Route): JSX.Element {
                 ))}
                 {found.decision && !found.place.join().includes(found.decision.detail) && (
                   <li>
-                    {byFleet('The last change, of its leader or of a copy:', 'The last change of its owner:')}{' '}
-                    <Sentence text={found.decision.detail} />
+                    {found.onlyServices ? 'Its owner last changed' : 'Its leader or a copy last changed'} for
+                    this reason, as it was then: <Sentence text={found.decision.detail} />
                   </li>
                 )}
               </ul>
@@ -96,11 +96,11 @@ function Place({ row, found }: { readonly row: Assignment; readonly found: Expla
   const resource = useQuery('resource.show', splitResource(row.shard.replace(/\/\d+$/, ''))).data?.resource;
   const { replicationFactor = row.replicas.length, minInSync = 1, durable = true } = resource ?? {};
   const isLost = (id: string): boolean => brokers.has(id) && isGone(brokers.get(id)!);
-  const inSync = row.inSync.filter((id) => !isLost(id)).length;
+  const inSync = (found.upInSync?.[row.shard] ?? row.inSync).length;
   const lost = inSync < replicationFactor ? row.replicas.filter(isLost) : [];
   const isStale = useStore(session).staleSinceMs !== null;
   const seen = shardStateOf(found.condition, { lacksCopy: inSync < replicationFactor, isStale });
-  const hasWorker = isWorker(brokers.get(row.leader) ?? {});
+  const hasWorker = found.onlyServices === true;
   return (
     <>
       <dl class="figures">

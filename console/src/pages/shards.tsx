@@ -2,11 +2,13 @@ import type { JSX } from 'preact';
 import { byFleet } from '../brokers/reads.ts';
 import { useQuery } from '../data/query.ts';
 import { href, hrefWith, replaceSettings, type Route } from '../data/route.ts';
-import { session } from '../data/session.ts';
-import { useStore } from '../data/store.ts';
+import { Findings } from '../health/attention.tsx';
+import { shardConcerns } from '../health/concerns.ts';
+import { useChecks } from '../health/health.ts';
+import { NoShards } from '../shards/no-shards.tsx';
 import { ShardTable, shardsRead, type ShardFilter } from '../shards/shard-table.tsx';
 import { Loaded } from '../ui/loaded.tsx';
-import { Card, Choice, Empty, Page, Search } from '../ui/parts.tsx';
+import { Card, Choice, Page, Search } from '../ui/parts.tsx';
 import { counted, shortName } from '../ui/text.ts';
 
 const PAGE_ROWS = 100;
@@ -31,7 +33,7 @@ export function Shards({ query }: Route): JSX.Element {
   const filter: ShardFilter = Object.fromEntries(query);
   const { resource, leader, broker, after, top, q = '' } = filter;
   const list = useQuery(...shardsRead(filter, PAGE_ROWS));
-  const isStale = useStore(session).staleSinceMs !== null;
+  const concerns = shardConcerns(useChecks());
   const which = [
     resource && `of ${shortName(resource)}`,
     leader && `that ${leader} ${byFleet('leads', 'owns')}`,
@@ -75,6 +77,7 @@ export function Shards({ query }: Route): JSX.Element {
                 place, and cannot be listed. <a href={href('plan')}>The plan says why.</a>
               </p>
             )}
+            {found.items.length === 0 && <Findings findings={concerns} />}
             <Card
               title={`${counted(found.items.length, 'shard')}${found.next === null && !after ? '' : ' on this page'}`}
               aside={
@@ -85,23 +88,11 @@ export function Shards({ query }: Route): JSX.Element {
               }
             >
               {found.items.length === 0 ? (
-                <Empty
-                  title={
-                    isStale
-                      ? 'It is not known which shards are served'
-                      : q.trim() === ''
-                        ? (chosen?.none ?? 'No such shards')
-                        : 'No name in this list matches the filter'
-                  }
-                >
-                  {q.trim() !== '' && (
-                    <p>
-                      The filter looks only at the names of shards.{' '}
-                      <a href={hrefWith({ q: null, after: null })}>Clear the filter</a>
-                    </p>
-                  )}
-                  <a href={href('levels')}>See where the shards are</a>
-                </Empty>
+                <NoShards
+                  filter={filter}
+                  none={chosen?.none ?? 'No such shards'}
+                  hasUnplaced={Boolean(found.unplaced)}
+                />
               ) : (
                 <ShardTable list={found} pageRows={PAGE_ROWS} isWorstFirst={top === undefined} />
               )}

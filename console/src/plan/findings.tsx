@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import type { Findings, Plan } from '../../../placement/model/index.ts';
 import { riskSentences } from '../../../placement/model/layout/zone-risks.ts';
-import { Badge, Card, Sentence, ShardLink } from '../ui/parts.tsx';
+import { Advice, Badge, Card, ShardLink } from '../ui/parts.tsx';
 import { Table } from '../ui/table.tsx';
 import { numberText, shortName, words, type Tone } from '../ui/text.ts';
 
@@ -36,7 +36,7 @@ export function FindingsCard({
         columns={[
           { name: 'Kind', cell: ({ kind, tone }) => <Badge tone={tone}>{kind}</Badge> },
           { name: 'Concerns', cell: ({ subject }) => subject },
-          { name: 'Cause and price', kind: 'text', cell: ({ detail }) => <Sentence text={detail} /> },
+          { name: 'Cause and price', kind: 'text', cell: ({ detail }) => <Advice text={detail} /> },
         ]}
       />
     </Card>

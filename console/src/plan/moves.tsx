@@ -14,7 +14,7 @@ export type Move = Omit<PlannedMove, 'state' | 'why'> &
 const REASONS: Readonly<Record<string, string>> = {
   new: 'a shard has no place yet',
   failover: 'the leader is gone',
-  drain: 'a broker is drained, or hands over for maintenance',
+  drain: 'a broker is drained, is in maintenance, or has a slow or full disk',
   restore: 'a shard lacks a copy',
   surplus: 'a shard has a copy too many',
   balance: 'a broker leads more than its share',
@@ -35,9 +35,11 @@ const OF_WORKERS: Readonly<Partial<Record<string, string>>> = {
   shutdown: 'a worker is stopping',
 };
 
-/** In the manual, "restore" means loading a backup. */
+/** In the manual, "restore" means loading a backup, and "drain" is only one of the causes that this reason stands for. */
+const LABELS: Readonly<Partial<Record<string, string>>> = { restore: 're-replicate', drain: 'vacate' };
+
 function reasonText(reason: string): string {
-  return reason === 'restore' ? 're-replicate' : reason;
+  return LABELS[reason] ?? reason;
 }
 
 /** Returns `13 moves, the proven minimum`. `minimum` counts leaderships. */
@@ -143,7 +145,14 @@ const PLANNED_COLUMNS: readonly Column<Move>[] = [
 
 export function MoveList({ moves }: { readonly moves: readonly Move[] }): JSX.Element {
   const columns = moves[0]?.state === undefined ? COLUMNS : PLANNED_COLUMNS;
-  return <Table label="List of moves" rows={moves} columns={columns} pageRows={25} />;
+  return (
+    <>
+      <Table label="List of moves" rows={moves} columns={columns} pageRows={25} />
+      {columns === PLANNED_COLUMNS && (
+        <footer class="muted">The counts under Why are those from before the layout began.</footer>
+      )}
+    </>
+  );
 }
 
 function State({ state }: Pick<PlannedMove, 'state'>): JSX.Element {

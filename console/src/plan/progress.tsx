@@ -10,8 +10,10 @@ import { postponementText } from '../../../src/views/postponement.ts';
 import { durationText } from '../../../src/views/duration.ts';
 import { byFleet, hasOnlyWorkers } from '../brokers/reads.ts';
 import { readOf } from '../data/query.ts';
-import { Badge, Empty, Prose, Sentence } from '../ui/parts.tsx';
-import { counted, numberText } from '../ui/text.ts';
+import { shardConcerns } from '../health/concerns.ts';
+import { useChecks } from '../health/health.ts';
+import { Advice, Badge, Empty, Prose } from '../ui/parts.tsx';
+import { counted, numberText, withShortNames } from '../ui/text.ts';
 
 export const PLACEMENT_STATUS = readOf('placement.status', {});
 
@@ -23,12 +25,13 @@ type Status = AdminResult<'placement.status'>;
 /** The layout under way: its cause, how far it is, and what it waits for. */
 export function Progress({ status }: { readonly status: Status }): JSX.Element {
   const { layout, leaderMoves, copies } = status;
+  const troubles = shardConcerns(useChecks()).flatMap(({ title }) => title ?? []);
   if (layout === null)
     return <Empty title="No layout yet">The first one follows once there are brokers and resources.</Empty>;
   return (
     <div class="body stack">
       <p class="row">
-        <Phase status={status} />
+        <Phase status={status} hasTrouble={troubles.length > 0} />
         <span>
           <strong>Layout {layout.id}</strong>
           {layout.because.length > 0 && (
@@ -47,9 +50,9 @@ export function Progress({ status }: { readonly status: Status }): JSX.Element {
         </>
       )}
       <ul class="notes">
-        {notesOf(status).map((note) => (
+        {notesOf(status, troubles).map((note) => (
           <li key={note}>
-            <Sentence text={note} />
+            <Advice text={note} />
           </li>
         ))}
         {status.waiting.map(({ count, reason, detail }) => (
@@ -58,7 +61,7 @@ export function Progress({ status }: { readonly status: Status }): JSX.Element {
             {OWN_SENTENCES.has(detail) ? (
               <Prose text={detail.replace('<layout>', String(layout.id))} />
             ) : (
-              <Sentence text={detail} />
+              <Advice text={detail} />
             )}
           </li>
         ))}
@@ -69,8 +72,10 @@ export function Progress({ status }: { readonly status: Status }): JSX.Element {
 
 function Phase({
   status: { paused, level, layout, waiting, pending, movesInFlight, leaderMoves, copies },
+  hasTrouble,
 }: {
   readonly status: Status;
+  readonly hasTrouble: boolean;
 }): JSX.Element {
   if (paused) return <Badge tone="plain">Paused</Badge>;
   if (waiting.some(({ reason }) => reason === 'awaits_approval'))
@@ -79,7 +84,7 @@ function Phase({
   if (layout?.discarded === true) return <Badge tone="plain">Discarded</Badge>;
   const isDone = leaderMoves.done >= leaderMoves.total && copies.done >= copies.total;
   return (level || (isDone && !pending)) && waiting.length === 0 ? (
-    <Badge tone="good">Finished</Badge>
+    <Badge tone={hasTrouble ? 'plain' : 'good'}>Finished</Badge>
   ) : (
     <Badge tone="plain">Waiting</Badge>
   );
@@ -102,23 +107,27 @@ export function Bar({ label, done, total, format = numberText }: BarProps): JSX.
   );
 }
 
-function notesOf({
-  layout,
-  level,
-  pending,
-  planningForMs,
-  postponed,
-  movesInFlight,
-  timeLeftMs,
-  waiting,
-  stops = [],
-  later,
-  deploys = [],
-}: Status): string[] {
+function notesOf(
+  {
+    layout,
+    level,
+    pending,
+    planningForMs,
+    postponed,
+    movesInFlight,
+    timeLeftMs,
+    waiting,
+    stops = [],
+    later,
+    deploys = [],
+  }: Status,
+  troubles: readonly string[],
+): string[] {
+  const but = troubles.length === 0 ? '' : `, but ${troubles.map(uncapitalized).join(', and ')}`;
   const timeLeft =
     timeLeftMs === null ? 'the time left is not known yet' : `about ${durationText(timeLeftMs)} to go`;
   return [
-    ...(level && waiting.length === 0 ? ['Every shard is where the layout wants it.'] : []),
+    ...(level && waiting.length === 0 ? [`Every shard is where the layout wants it${but}.`] : []),
     ...(layout?.load
       ? [
           `By the loads when it was made, it takes the busiest broker from ${layout.load.before.toFixed(2)} to ${layout.load.after.toFixed(2)} times its bound of load.`,
@@ -134,7 +143,7 @@ function notesOf({
           `The next layout comes in ${durationText(pending.inMs)}: ${causesText(pending.because, hasOnlyWorkers())}.`,
         ]
       : []),
-    ...deploys.map(deployText),
+    ...deploys.map((deploy) => withShortNames(deployText(deploy))),
     ...firstLines(
       stops.map((stop) => stopText(stop)),
       MAX_ALIKE,
@@ -144,4 +153,8 @@ function notesOf({
       MAX_ALIKE,
     ),
   ];
+}
+
+function uncapitalized(title: string): string {
+  return title.charAt(0).toLowerCase() + title.slice(1);
 }

@@ -1,13 +1,23 @@
 import type { ShareRow } from '../../../placement/layout/index.ts';
-import type { Broker } from '../../../placement/model/index.ts';
+import { splitShard, type Broker } from '../../../placement/model/index.ts';
 import type { AdminResult } from '../../../src/client/index.ts';
 import { isGone } from '../brokers/state.ts';
 import { offsetOf } from '../heat/cells.ts';
+import { compareNames } from '../ui/text.ts';
 import { COMPARED_STREAMS, type Side, type Sides } from './comparison.tsx';
 
 type Plan = AdminResult<'placement.plan'>;
 type Shares = AdminResult<'placement.shares'>;
 type Counts = Readonly<Record<string, number>>;
+
+/** Returns the resources that are compared: those with the most moves. */
+export function mostMoved({ moves }: Pick<Plan, 'moves'>): string[] {
+  return [...Map.groupBy(moves, ({ shard }) => splitShard(shard).resource)]
+    .sort(([a, ofA], [b, ofB]) => ofB.length - ofA.length || compareNames(a, b))
+    .slice(0, COMPARED_STREAMS)
+    .map(([resource]) => resource)
+    .sort(compareNames);
+}
 
 /**
  * Compares the cluster with what its plan leads to. The planner has computed all counts.

@@ -3,11 +3,14 @@ import { releaseOf } from '../../../placement/model/index.ts';
 import { deployAmong } from '../../../placement/service/index.ts';
 import { durationText } from '../../../src/views/duration.ts';
 import { isGone, type BrokerItem } from '../brokers/state.ts';
+import { factsOf } from '../health/concerns.ts';
+import { useChecks } from '../health/health.ts';
 import { Bar } from '../plan/progress.tsx';
 import { Badge, Card, Sentence } from '../ui/parts.tsx';
 import { sum } from '../ui/text.ts';
 
 interface Props {
+  readonly resource: string;
   /** All workers of the service, including those that are gone. */
   readonly workers: readonly BrokerItem[];
   readonly nowMs: number | null;
@@ -15,17 +18,19 @@ interface Props {
   readonly owned: ReadonlyMap<string, number>;
 }
 
-/** How far a deploy is, while one is under way. */
-export function DeployCard({ workers, nowMs, owned }: Props): JSX.Element | null {
+/** How far a deploy is, while one is under way or halted. */
+export function DeployCard({ resource, workers, nowMs, owned }: Props): JSX.Element | null {
+  const halts = factsOf(useChecks(), 'rollout_halted').filter((fact) => fact['resource'] === resource);
   const deploy = nowMs === null ? null : deployAmong(workers, nowMs);
   if (nowMs === null || deploy === null) return null;
   const running = workers.filter((worker) => !isGone(worker));
   const arrived = running.filter((worker) => releaseOf(worker) === deploy.release);
+  const isHalted = halts.some((fact) => fact['release'] === deploy.release);
   return (
     <Card title="Deploy">
       <div class="body stack">
         <p class="row">
-          <Badge tone="info">Under way</Badge>
+          {isHalted ? <Badge tone="bad">Halted</Badge> : <Badge tone="info">Under way</Badge>}
           <strong>
             <Sentence
               text={deploy.release ? `To release ${deploy.release}` : 'To workers that name no release'}
@@ -39,8 +44,9 @@ export function DeployCard({ workers, nowMs, owned }: Props): JSX.Element | null
           total={sum(owned.values())}
         />
         <p class="muted">
-          Shards go only to this release, and moves for balance wait. If no worker joins or leaves for{' '}
-          {durationText(deploy.endsAtMs - nowMs)}, the releases share the shards as equals.
+          {isHalted
+            ? 'The release fails where another works, so no further worker of it becomes ready. Roll back, or deploy a fix.'
+            : `Shards go only to this release, and moves for balance wait. If no worker joins or leaves for ${durationText(deploy.endsAtMs - nowMs)}, the releases share the shards as equals.`}
         </p>
       </div>
     </Card>

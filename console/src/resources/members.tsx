@@ -1,6 +1,5 @@
 import type { JSX } from 'preact';
-import type { Resource } from '../../../placement/model/index.ts';
-import { identityColumns, shareColumn } from '../brokers/columns.tsx';
+import { identityColumns, shareColumn, speedColumns } from '../brokers/columns.tsx';
 import { useBrokers, useLoads } from '../brokers/reads.ts';
 import { isGone, servicesOf, troubledFirst, type BrokerItem } from '../brokers/state.ts';
 import { both, useQuery } from '../data/query.ts';
@@ -11,12 +10,12 @@ import { Table, type Column } from '../ui/table.tsx';
 import { compactText, counted } from '../ui/text.ts';
 import { DeployCard } from './deploy.tsx';
 import { ReleasesCard } from './releases.tsx';
-import { isService, keyOf, workersOf } from './state.ts';
+import { keyOf, workersOf, type Resource } from './state.ts';
 
 /** The workers of a service, or the brokers that have or should have shards of another resource. */
 export function Members({ resource: row }: { readonly resource: Resource }): JSX.Element {
   const resource = keyOf(row);
-  const noun = isService(row) ? 'worker' : 'broker';
+  const noun = row.isService ? 'worker' : 'broker';
   const shares = both(
     useQuery('placement.shares', { resource }),
     useQuery('placement.shares', { by: 'copies', resource }),
@@ -41,26 +40,31 @@ export function Members({ resource: row }: { readonly resource: Resource }): JSX
           )
           .sort(troubledFirst);
         const columns = [
-          ...identityColumns(isService(row) ? 'Worker' : 'Broker', members, nowMs),
-          shareColumn(
-            isService(row) ? 'Shards' : 'Leaders',
-            { ids: leaders.brokers, row: led },
-            (leader) => ({ resource, leader }),
-          ),
+          ...identityColumns(row.isService ? 'Worker' : 'Broker', members, nowMs),
+          shareColumn(row.isService ? 'Shards' : 'Leaders', { ids: leaders.brokers, row: led }, (leader) => ({
+            resource,
+            leader,
+          })),
           ...(row.replicationFactor > 1
             ? [shareColumn('Copies', { ids: copies.brokers, row: held }, (broker) => ({ resource, broker }))]
             : []),
           ...(loads.size > 0 ? [load] : []),
+          ...speedColumns(members),
         ];
         const owned = new Map(leaders.brokers.map((id, i) => [id, led.counts[i] ?? 0]));
         return (
           <>
-            <DeployCard workers={workersOf(resource, items)} nowMs={nowMs} owned={owned} />
+            <DeployCard
+              resource={resource}
+              workers={workersOf(resource, items)}
+              nowMs={nowMs}
+              owned={owned}
+            />
             <ReleasesCard resource={resource} workers={workersOf(resource, items)} owned={owned} />
             <Card title={counted(members.length, noun)}>
               {members.length === 0 ? (
                 <Empty title={`No ${noun} can take its shards`}>
-                  <a href={href(isService(row) ? 'guide/services' : 'guide/brokers')}>How to start one</a>
+                  <a href={href(row.isService ? 'guide/services' : 'guide/brokers')}>How to start one</a>
                 </Empty>
               ) : (
                 <Table

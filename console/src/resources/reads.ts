@@ -1,6 +1,6 @@
-import type { Resource } from '../../../placement/model/index.ts';
 import { lastAnswer } from '../data/last-answers.ts';
 import { readOf } from '../data/query.ts';
+import type { Resource } from './state.ts';
 
 export const RESOURCES = readOf('resource.list', {});
 

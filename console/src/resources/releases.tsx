@@ -1,9 +1,8 @@
 import type { JSX } from 'preact';
-import { useContext } from 'preact/hooks';
 import { releaseOf } from '../../../placement/model/index.ts';
 import { countCrashes } from '../../../src/views/crash-counts.ts';
 import { isGone, type BrokerItem } from '../brokers/state.ts';
-import { Health } from '../health/health.ts';
+import { useChecks } from '../health/health.ts';
 import { Badge, Card } from '../ui/parts.tsx';
 import { Table, type Column } from '../ui/table.tsx';
 import { compareNames, numberText, sum } from '../ui/text.ts';
@@ -25,7 +24,7 @@ const TROUBLES = {
 
 /** How each release of a service fares. */
 export function ReleasesCard({ resource, workers, owned }: Props): JSX.Element | null {
-  const findings = useContext(Health).data?.checks.flatMap((check) => check.findings ?? []) ?? [];
+  const findings = useChecks().flatMap((check) => check.findings ?? []);
   const troubleOf = (release: string): string | undefined =>
     Object.entries(TROUBLES).find(([wanted]) =>
       findings.some(
@@ -58,8 +57,14 @@ export function ReleasesCard({ resource, workers, owned }: Props): JSX.Element |
     },
     { name: 'Failed requests', kind: 'number', cell: (release) => failedText(running(release)) },
   ];
+  const [only, ...others] = new Set(workers.filter((worker) => !isGone(worker)).map(releaseOf));
+  const hasReplaced = others.length === 0 && workers.some((worker) => releaseOf(worker) !== only);
+  const isFinished = only !== undefined && hasReplaced && troubleOf(only) === undefined;
   return (
-    <Card title="Releases">
+    <Card
+      title="Releases"
+      aside={isFinished && <span class="muted">No deploy is left: all workers run one release.</span>}
+    >
       <Table label="List of releases" rows={releases} columns={columns} keyOf={(release) => release} />
     </Card>
   );

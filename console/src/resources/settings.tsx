@@ -1,17 +1,16 @@
 import type { JSX } from 'preact';
 import { guardedActs } from '../../../placement/model/final-acts.ts';
-import type { Resource } from '../../../placement/model/index.ts';
 import { labelTexts } from '../brokers/state.ts';
 import { Card, Facts, Sentence } from '../ui/parts.tsx';
 import { numberText } from '../ui/text.ts';
-import { isService } from './state.ts';
+import type { Resource } from './state.ts';
 
 export function Settings({ resource }: { readonly resource: Resource }): JSX.Element {
   const { shards, replicationFactor, minInSync = 1, durable, zonePolicy, leaderZones, labels } = resource;
   const listed = (texts: readonly string[], none: string): JSX.Element => (
     <Sentence text={texts.join(', ') || none} />
   );
-  const hasCopies = !isService(resource);
+  const hasCopies = !(resource.isService === true);
   return (
     <Card title="Settings">
       <Facts
@@ -43,7 +42,7 @@ export function Settings({ resource }: { readonly resource: Resource }): JSX.Ele
 function constraintTexts(resource: Resource): string[] {
   const { brokers, notBrokers, zones, notZones } = resource.constraints ?? {};
   return [
-    ...(isService(resource) ? ['its workers'] : []),
+    ...(resource.isService === true ? ['its workers'] : []),
     ...labelTexts(brokers).map((label) => `with ${label}`),
     ...labelTexts(notBrokers).map((label) => `without ${label}`),
     ...(zones ? [`in zone ${zones.join(' or ')}`] : []),

@@ -1,7 +1,6 @@
 // Reads what somebody has typed into the search box.
-import type { Resource } from '../../../placement/model/index.ts';
 import { searchTexts, type BrokerItem } from '../brokers/state.ts';
-import { isFound, keyOf } from '../resources/state.ts';
+import { isFound, keyOf, type Resource } from '../resources/state.ts';
 import { compareNames, hasText, shortName } from '../ui/text.ts';
 
 export interface Found {
@@ -56,6 +55,12 @@ export function find(typed: string, brokers: readonly BrokerItem[], resources: r
       .filter(({ shards }) => Number(number) < shards)
       .map((row) => `${keyOf(row)}/${Number(number)}`),
     tooSmall: named(owner).filter(({ shards }) => Number(number) >= shards),
-    keys: named(first).map((row) => ({ resource: keyOf(row), key })),
+    keys: named(first).flatMap((row) => readingsOf(key).map((each) => ({ resource: keyOf(row), key: each }))),
   };
+}
+
+/** Quotes around a key are most likely not a part of it, but they may be. */
+function readingsOf(key: string): string[] {
+  const [, , inner] = /^(["'])(.+)\1$/.exec(key) ?? [];
+  return inner === undefined ? [key] : [inner, key];
 }

@@ -3,9 +3,6 @@ import type { Assignment } from '../../../placement/model/index.ts';
 import type { AdminParams, AdminResult } from '../../../src/client/index.ts';
 import { bytesText } from '../../../src/platform/text/byte-sizes.ts';
 import { moveStepText } from '../../../src/views/move-text.ts';
-import { BROKERS } from '../brokers/reads.ts';
-import { isWorker } from '../brokers/state.ts';
-import { lastAnswer } from '../data/last-answers.ts';
 import { readOf, type Read } from '../data/query.ts';
 import { session } from '../data/session.ts';
 import { useStore } from '../data/store.ts';
@@ -36,7 +33,7 @@ export function shardsRead(filter: ShardFilter, limit: number): Read<'shard.list
   });
 }
 
-type Row = Assignment & { readonly seen: ShardState };
+type Row = Assignment & { readonly seen: ShardState; readonly upInSync: readonly string[] };
 
 const SHARD: Column<Row> = {
   name: 'Shard',
@@ -105,21 +102,16 @@ export function ShardTable(props: {
   readonly pageRows: number;
   readonly isWorstFirst: boolean;
 }): JSX.Element {
-  const { items, problems = {}, conditions = {} } = props.list;
+  const { items, problems = {}, conditions = {}, upInSync, onlyServices: ofService } = props.list;
   const isStale = useStore(session).staleSinceMs !== null;
   const rows = items.map((row): Row => ({
     ...row,
+    upInSync: upInSync?.[row.shard] ?? row.inSync,
     seen: shardStateOf(conditions[row.shard], {
       lacksCopy: problems[row.shard] === 'too_few_in_sync',
       isStale,
     }),
   }));
-  const workers = new Set(
-    lastAnswer(...BROKERS)
-      ?.data.items.filter(isWorker)
-      .map(({ id }) => id),
-  );
-  const ofService = items.every(({ leader }) => workers.has(leader));
   // A hand-over does not count, or rows would jump while shards move.
   const harm = ({ seen }: Row): number => Math.max(HARM.info, HARM[seen.tone]);
   return (
@@ -143,9 +135,9 @@ export function ShardTable(props: {
 }
 
 function Followers({
-  row: { leader, replicas, inSync, failedCopies },
+  row: { leader, replicas, inSync, upInSync, failedCopies },
 }: {
-  readonly row: Assignment;
+  readonly row: Row;
 }): JSX.Element {
   return (
     <div class="row">
@@ -156,11 +148,11 @@ function Followers({
             <Badge key={id} tone="bad">
               {id} failed
             </Badge>
-          ) : inSync.includes(id) ? (
+          ) : upInSync.includes(id) ? (
             <span key={id}>{id}</span>
           ) : (
             <Badge key={id} tone="warn">
-              {id} out of sync
+              {id} {inSync.includes(id) ? 'down' : 'out of sync'}
             </Badge>
           ),
         )}

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 import { useEffect, useErrorBoundary, useRef } from 'preact/hooks';
-import { fleetNouns, useBrokers } from '../brokers/reads.ts';
+import { FLEET_REST_MS, fleetNouns, useBrokers } from '../brokers/reads.ts';
 import { useQuery } from '../data/query.ts';
 import { href, route, type Route } from '../data/route.ts';
 import { askForToken, isLimited, mayOperate, session, type Identity } from '../data/session.ts';
@@ -23,7 +23,6 @@ import { LIMITED_VIEWS, VIEWS } from './views.ts';
 const OUTCOME_MS = 6_000;
 /** The health asks every node and visits every shard. Only the overview reads it after each change. */
 const HEALTH_REST_MS = 5_000;
-const FLEET_REST_MS = 30_000;
 
 const views = (): typeof VIEWS => (isLimited() ? LIMITED_VIEWS : VIEWS);
 
@@ -59,7 +58,7 @@ function Shell({ identity }: { readonly identity: Identity }): JSX.Element {
       </header>
       <main ref={main} tabIndex={-1}>
         {identity.file === null && <Banner nodeId={identity.nodeId} />}
-        {IS_DEMO && mayOperate(session.value) && <DemoBar />}
+        {IS_DEMO && mayOperate(session.value) && !isLimited() && <DemoBar />}
         <Health.Provider value={health}>
           {/* If another cluster takes the address, an open dialog must not act on it. */}
           <CurrentView key={`${identity.clusterId} ${place}`} at={at} />

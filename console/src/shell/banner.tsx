@@ -19,20 +19,20 @@ export function Banner({ nodeId }: { readonly nodeId: string }): JSX.Element | n
   const unreached = `${lost.join(', ')} cannot be reached`;
   if (link === 'lost')
     return (
-      <Line tone="bad" title={`Lost the connection to ${nodeId}.`}>
+      <Line tone="bad" section="members" title={`Lost the connection to ${nodeId}.`}>
         The console keeps trying. Every other node serves it too.
       </Line>
     );
   if (link === 'behind' || lacksQuorum)
     return (
-      <Line tone="bad" title={lacksQuorum ? 'No quorum.' : 'The state is not confirmed.'}>
+      <Line tone="bad" section="leader" title={lacksQuorum ? 'No quorum.' : 'The state is not confirmed.'}>
         {lacksQuorum ? unreached : `${nodeId} is overloaded, or has no Raft leader`}. What you see may be out
         of date. Without a quorum nothing can change. <WhatGoesOn />
       </Line>
     );
   if (lost.length === 0) return null;
   return (
-    <Line tone="warn" title={`${lost.length === 1 ? 'Node' : 'Nodes'} ${unreached}.`}>
+    <Line tone="warn" section="members" title={`${lost.length === 1 ? 'Node' : 'Nodes'} ${unreached}.`}>
       Start {lost.length === 1 ? 'it' : 'them'} or check the network, before the quorum is lost.
     </Line>
   );
@@ -50,13 +50,15 @@ function WhatGoesOn(): JSX.Element {
 
 function Line(props: {
   readonly tone: string;
+  /** The check whose section of the guide helps. */
+  readonly section: 'leader' | 'members';
   readonly title: string;
   readonly children: ComponentChildren;
 }): JSX.Element {
   return (
     <p class={`notice banner ${props.tone}`} role="alert">
       <strong>{props.title}</strong> {props.children}{' '}
-      <a href={href('guide/health', { section: 'leader' })}>Troubleshooting</a>
+      <a href={href('guide/health', { section: props.section })}>Troubleshooting</a>
     </p>
   );
 }

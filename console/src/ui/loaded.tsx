@@ -22,15 +22,25 @@ export function Loaded<T>({
   if (data === undefined && error === undefined) return <Loading />;
   if (error?.code === 'not_found')
     return (
-      <Absent title={wasFound ? 'It has been deleted or renamed' : 'It does not exist'} why={error.message}>
+      <Absent
+        title={wasFound ? 'It has been deleted or renamed' : 'It does not exist'}
+        why={error.message.replace(/^no stream /, 'no stream or service ')}
+      >
         {wasFound ? '' : 'It may have been deleted, or the name in the address is wrong. '}
         <a href={href('history')}>The history</a> tells what has happened.
       </Absent>
     );
   if (error?.code === 'permission_denied')
     return (
-      <Absent title="Your credentials do not allow this" why={error.message}>
-        {isLimited() ? 'They are limited to some resources.' : 'Sign in with a token that has another role.'}
+      <Absent
+        title="Your credentials do not allow this"
+        why={isLimited() ? 'they are limited to some resources' : error.message}
+      >
+        {isLimited() ? (
+          <a href={href('resources')}>See your resources</a>
+        ) : (
+          'Sign in with a token that has another role.'
+        )}
       </Absent>
     );
   // The banner and the mark beside the title tell of a lost connection.

@@ -112,6 +112,19 @@ export function Prose({ text }: { readonly text: string }): JSX.Element {
   return <>{text.split('`').map((part, i) => (i % 2 === 0 ? part : <code key={i}>{part}</code>))}</>;
 }
 
+/** Like `Sentence`, for one that may end by advising a command of placement. A user's text never comes after that. */
+export function Advice({ text }: { readonly text: string }): JSX.Element {
+  const [, before, command, after] = /^(.*)`(evenkeel placement [^`]+)`([^`()]*)$/s.exec(text) ?? [];
+  if (before === undefined) return <Sentence text={text} />;
+  return (
+    <>
+      <Sentence text={before} />
+      <code>{command}</code>
+      {after}
+    </>
+  );
+}
+
 export function ShardLink({ shard }: { readonly shard: string }): JSX.Element {
   return <a href={href(`shard/${shard}`)}>{shortName(shard)}</a>;
 }

@@ -44,6 +44,11 @@ export function shortName(key: string): string {
   return key.replace(/^stream:/, '');
 }
 
+/** Shortens the keys in a sentence that has no text of a user. */
+export function withShortNames(sentence: string): string {
+  return sentence.replaceAll(/\bstream:/g, '');
+}
+
 /** Reads `orders` or `cache:kv`. The node refuses any other kind. */
 export function splitResource(key: string): { kind: ResourceKind; name: string } {
   const [name = '', kind = 'stream'] = key.split(':').reverse();

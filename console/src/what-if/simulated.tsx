@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import { durationText } from '../../../src/views/duration.ts';
 import { byFleet } from '../brokers/reads.ts';
 import { asCallError } from '../data/rpc.ts';
@@ -8,6 +8,7 @@ import { useStore } from '../data/store.ts';
 import { COMPARED_STREAMS, Comparison } from '../plan/comparison.tsx';
 import { FindingsCard } from '../plan/findings.tsx';
 import { costText, MoveList, MovesByReason } from '../plan/moves.tsx';
+import { ignoreSecondClick } from '../ui/clicks.ts';
 import { Card, Figure } from '../ui/parts.tsx';
 import { counted, numberText, timeText } from '../ui/text.ts';
 import type { Preview, Question } from './preview.ts';
@@ -39,7 +40,7 @@ export function Simulated({ events }: Pick<Question, 'events'>): JSX.Element {
       );
     return () => controller.abort();
   }, [question, askedAtMs]);
-  // The last answer to the same question stays while the next is made, so that its button keeps the focus.
+  // The last answer to the same question stays while the next is made.
   const answer = answered?.question === question ? answered.answer : null;
 
   // An attempt that ended with the connection is repeated on the next one.
@@ -52,55 +53,50 @@ export function Simulated({ events }: Pick<Question, 'events'>): JSX.Element {
     running.current?.abort();
     setAnswered({ question, askedAtMs, answer: { isCancelled: true } });
   };
-  const wait = <Wait key={`${question} ${askedAtMs}`} steps={steps} onCancel={cancel} />;
-  const isPlanning = answered?.askedAtMs !== askedAtMs;
-  if (answer === null || (isPlanning && 'isCancelled' in answer)) return wait;
-  const again = (
-    <button type="button" onClick={() => setAskedAtMs(Date.now())}>
-      {isPlanning ? 'Planning…' : 'Plan again'}
-    </button>
-  );
-  if ('isCancelled' in answer)
-    return (
-      <p class="notice row apart" role="status">
-        The preview is cancelled. {again}
-      </p>
-    );
-  if ('preview' in answer)
-    return (
-      <>
-        {isPlanning && wait}
-        <Result preview={answer.preview} again={again} />
-      </>
-    );
+  const isPlanning = answered?.askedAtMs !== askedAtMs || answer === null;
+  const hasFailed = !isPlanning && 'refusal' in answer;
   return (
-    <p class="notice bad row apart" role="alert">
-      This cannot be planned: {answer.refusal} {again}
-    </p>
+    <>
+      <p class={`notice row apart ${hasFailed ? 'bad' : ''}`} onClickCapture={ignoreSecondClick}>
+        <span role={hasFailed ? 'alert' : 'status'} class="row">
+          {isPlanning ? (
+            <Wait key={`${question} ${askedAtMs}`} steps={steps} />
+          ) : (
+            outcomeText(answer, askedAtMs)
+          )}
+        </span>
+        {/* A button that turns into its opposite stays the same element, and so keeps the focus. */}
+        <button type="button" onClick={isPlanning ? cancel : () => setAskedAtMs(Date.now())}>
+          {isPlanning ? 'Stop planning' : 'Plan again'}
+        </button>
+      </p>
+      {answer !== null && 'preview' in answer && <Result preview={answer.preview} />}
+    </>
   );
 }
 
+function outcomeText(answer: Answered['answer'], askedAtMs: number): string {
+  if ('isCancelled' in answer) return 'The preview is cancelled.';
+  if ('refusal' in answer) return `This cannot be planned: ${answer.refusal}`;
+  return `As of ${timeText(askedAtMs)}, with any moves that were due anyway.`;
+}
+
 /** Says how long the planner has been at work, and how far it is. Nobody knows beforehand how many steps it will take. */
-function Wait({ steps, onCancel }: Progress & { readonly onCancel: () => void }): JSX.Element {
+function Wait({ steps }: Progress): JSX.Element {
   const [seconds, setSeconds] = useState(0);
   useEffect(() => {
     const timer = setInterval(() => setSeconds((last) => last + 1), 1_000);
     return () => clearInterval(timer);
   }, []);
   return (
-    <p class="notice row apart">
-      <span class="row">
-        <span role="status">Planning…</span>
-        {seconds > 0 && (
-          <span class="muted">
-            {durationText(1_000 * seconds)} so far{steps > 0 && `, ${counted(steps, 'step')} simulated`}
-          </span>
-        )}
-      </span>
-      <button type="button" onClick={onCancel}>
-        Stop planning
-      </button>
-    </p>
+    <>
+      <span>Planning…</span>
+      {seconds > 0 && (
+        <span class="muted" aria-live="off">
+          {durationText(1_000 * seconds)} so far{steps > 0 && `, ${counted(steps, 'step')} simulated`}
+        </span>
+      )}
+    </>
   );
 }
 
@@ -122,8 +118,7 @@ async function ask(
   }).finally(() => worker.terminate());
 }
 
-function Result({ preview, again }: { readonly preview: Preview; readonly again: JSX.Element }): JSX.Element {
-  const plannedAtMs = useMemo(Date.now, [preview]);
+function Result({ preview }: { readonly preview: Preview }): JSX.Element {
   const { moves, promotions, copyMoves, findings } = preview;
   const unapproved = findings.waiting.filter(({ reason }) => reason === 'awaits_approval').length;
   const forLeaders = moves.filter(({ role, copies }) => role === 'leader' && copies).length;
@@ -166,14 +161,7 @@ function Result({ preview, again }: { readonly preview: Preview; readonly again:
           </Figure>
         )}
       </dl>
-      <Card
-        title="Now and after"
-        aside={
-          <span class="row muted">
-            {costText(moves)} As of {timeText(plannedAtMs)}, with any moves that were due anyway. {again}
-          </span>
-        }
-      >
+      <Card title="Now and after" aside={<span class="muted">{costText(moves)}</span>}>
         <Comparison {...preview.sides} />
       </Card>
       <FindingsCard findings={findings} />

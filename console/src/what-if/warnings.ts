@@ -1,13 +1,13 @@
 // What a preview says beside the harm to clients: why the change does not work, and what else to know.
 import { finish, ShareTable } from '../../../placement/layout/index.ts';
-import type { ClusterFile } from '../../../placement/model/index.ts';
+import { isService, type ClusterFile } from '../../../placement/model/index.ts';
 import { stopText } from '../../../placement/model/layout/stop.ts';
 import { raisedLosses } from '../../../placement/model/layout/zone-losses.ts';
 import { riskSentences } from '../../../placement/model/layout/zone-risks.ts';
 import type { Phase } from '../../../placement/what-if/index.ts';
 import { firstLines, firstOf } from '../../../src/platform/text/lists.ts';
+import { durationText } from '../../../src/views/duration.ts';
 import { isGone, isWorker } from '../brokers/state.ts';
-import { isService } from '../resources/state.ts';
 import { capitalized, counted } from '../ui/text.ts';
 
 const MAX_ALIKE = 3;
@@ -50,6 +50,7 @@ export function warningsOf(trial: Trial): Warnings {
     notes: [
       ...texts(drains.filter((drain) => !own.includes(drain))),
       ...firstLines(stops, MAX_ALIKE),
+      ...dampingNotes(before, last),
       ...zoneNotes(before, last),
     ],
   };
@@ -83,6 +84,17 @@ function unfinishedDrains({ last: { cluster, waiting }, withoutCordons }: Trial)
     const text = `The drain of ${id} cannot finish: ${stays}, because no other broker can take more. ${remedy} first.`;
     return { id, isWaiting: false, text };
   });
+}
+
+/** A simulation waits until no broker is damped, which a reader would not expect. */
+function dampingNotes(before: ClusterFile, { cluster, virtualMs }: Phase): string[] {
+  const freed = new Set(cluster.brokers.filter((row) => !row.damping && !isGone(row)).map(({ id }) => id));
+  const damped = before.brokers.filter(({ id, damping }) => damping && freed.has(id)).map(({ id }) => id);
+  if (damped.length === 0) return [];
+  const who = `${firstOf(damped)} ${damped.length === 1 ? 'is' : 'are'} damped`;
+  return [
+    `${who}. This preview looks ${durationText(virtualMs)} ahead, to when that has ended. Moves to them begin only then, and not if they fail again.`,
+  ];
 }
 
 function uselessBrokers(before: ClusterFile, { brokers, resources }: ClusterFile): Warnings['failure'] {

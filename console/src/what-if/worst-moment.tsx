@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import { Figure, Sentence } from '../ui/parts.tsx';
+import { Advice, Figure } from '../ui/parts.tsx';
 import { capitalized, counted, HARM, numberText, type Tone } from '../ui/text.ts';
 import type { Preview } from './preview.ts';
 
@@ -41,7 +41,7 @@ export function WorstMoment({ preview }: { readonly preview: Preview }): JSX.Ele
   const paragraphs = (texts: readonly string[]): JSX.Element[] =>
     texts.map((text) => (
       <p key={text}>
-        <Sentence text={text.replaceAll('stream:', '')} />
+        <Advice text={text.replaceAll('stream:', '')} />
       </p>
     ));
   return (
