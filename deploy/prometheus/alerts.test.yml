@@ -43,6 +43,36 @@ tests:
               description: 'Run `evenkeel placement levels --by load` to see the hottest shards.'
               runbook_url: docs/guides/health.md#load
 
+  - name: a slow follower and an outlier among workers, but not for a moment
+    interval: 1m
+    input_series:
+      - series: evenkeel_broker_follower_slow{job="evenkeel",node="n1",broker="b1"}
+        values: 1x10
+      - series: evenkeel_broker_follower_slow{job="evenkeel",node="n1",broker="b2"}
+        values: 0x4 1 1 0x4
+      - series: evenkeel_broker_outlier{job="evenkeel",node="n1",broker="w1"}
+        values: 1x10
+      - series: evenkeel_broker_outlier{job="evenkeel",node="n2",broker="w1"}
+        values: 0x10
+    alert_rule_test:
+      - { alertname: EvenkeelFollowerSlow, eval_time: 4m, exp_alerts: [] }
+      - alertname: EvenkeelFollowerSlow
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { job: evenkeel, severity: warning, broker: b1 }
+            exp_annotations:
+              summary: 'Appends wait far longer for broker b1 than for the others'
+              description: '`evenkeel broker list -o wide` shows the waits. Check its disk, CPU and network.'
+              runbook_url: docs/guides/health.md#followers
+      - alertname: EvenkeelWorkerOutlier
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { job: evenkeel, severity: warning, broker: w1 }
+            exp_annotations:
+              summary: 'Worker w1 is far slower than its peers, or fails far more'
+              description: '`evenkeel broker list -o wide` shows the figures. Read its log, and check its machine.'
+              runbook_url: docs/guides/health.md#outliers
+
   - name: a lost leader, but not an election
     interval: 1m
     input_series:

@@ -345,6 +345,24 @@ groups:
           description: '`evenkeel broker list` shows the address and the reason. Check the network between the two.'
           runbook_url: docs/guides/health.md#links
 
+      - alert: EvenkeelFollowerSlow
+        expr: max by (job, broker) (evenkeel_broker_follower_slow) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Appends wait far longer for broker {{ $labels.broker }} than for the others'
+          description: '`evenkeel broker list -o wide` shows the waits. Check its disk, CPU and network.'
+          runbook_url: docs/guides/health.md#followers
+
+      - alert: EvenkeelWorkerOutlier
+        expr: max by (job, broker) (evenkeel_broker_outlier) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Worker {{ $labels.broker }} is far slower than its peers, or fails far more'
+          description: '`evenkeel broker list -o wide` shows the figures. Read its log, and check its machine.'
+          runbook_url: docs/guides/health.md#outliers
+
       - alert: EvenkeelBrokerCertificateExpiresSoon
         expr: 2 * 86400 <= max by (job, broker) (evenkeel_broker_certificate_expiry_timestamp_seconds > 0) - time() < 14 * 86400
         for: 5m
