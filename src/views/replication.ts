@@ -1,4 +1,4 @@
-import { addTo, compareStrings, hasWorkerLabel, splitShard } from '../../placement/model/index.ts';
+import { addTo, compareStrings, isService, splitShard } from '../../placement/model/index.ts';
 import { mapInSlices } from '../platform/slices.ts';
 import type { AssignmentRow, ResourceRow, StateView } from '../state/index.ts';
 import { copiesInSync } from './in-sync.ts';
@@ -19,6 +19,8 @@ export interface ReplicationRow {
   readonly handingOver: number;
   /** How many shards have fewer in-sync copies than the resource wants. */
   readonly short: number;
+  /** How many of the short shards lack no record on any copy, since only a broker is down. It is absent if there are none. */
+  readonly shortButComplete?: number;
 }
 
 /** Returns the row of a resource without assignments, in which every shard is leaderless and short. */
@@ -49,6 +51,9 @@ class ReplicationCount {
     if (resource === undefined) return;
     const row = this.byResource.get(key) ?? unplacedRow(key, resource);
     const reason = unservedReason(assignment, brokers.get(leader));
+    const wanted = resource.replicationFactor;
+    const shortButComplete =
+      (row.shortButComplete ?? 0) + by * Number(inSync.length < wanted && assignment.inSync.length >= wanted);
     const next: ReplicationRow = {
       resource: key,
       copiesWanted: row.copiesWanted,
@@ -56,7 +61,8 @@ class ReplicationCount {
       copiesInSync: row.copiesInSync + by * inSync.length,
       leaderless: row.leaderless - by * Number(reason === null),
       handingOver: row.handingOver + by * Number(reason === 'opening' || reason === 'fenced'),
-      short: row.short - by * Number(inSync.length >= resource.replicationFactor),
+      short: row.short - by * Number(inSync.length >= wanted),
+      ...(shortButComplete !== 0 && { shortButComplete }),
     };
     if (next.copiesHeld === 0) this.byResource.delete(key);
     else this.byResource.set(key, next);
@@ -118,7 +124,5 @@ export const countBelowMinInSync = perRevision((state, clock) =>
 
 /** Returns the rows of the resources that lack copies. Workers keep no records, so their resources never do. */
 export function lackingCopies({ resources }: StateView, rows: readonly ReplicationRow[]): ReplicationRow[] {
-  return rows.filter(
-    ({ resource, short }) => short > 0 && !hasWorkerLabel(resources.get(resource)?.constraints?.brokers),
-  );
+  return rows.filter(({ resource, short }) => short > 0 && !isService(resources.get(resource) ?? {}));
 }

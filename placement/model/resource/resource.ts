@@ -203,6 +203,6 @@ export function cutOffText(leader: string): string {
 }
 
 /** Whether the resource is reserved for workers. */
-export function isService({ constraints }: Resource): boolean {
+export function isService({ constraints }: Pick<Resource, 'constraints'>): boolean {
   return hasWorkerLabel(constraints?.brokers);
 }

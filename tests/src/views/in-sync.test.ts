@@ -32,5 +32,6 @@ it('the copies of an idle shard stop counting as their brokers go down, and its 
   expect(await seen()).toEqual({ cause: null, inSync: 2, refusing: 0, ledAlone: 0 });
   down('b2');
   expect(await seen()).toEqual({ cause: 'too_few_in_sync', inSync: 1, refusing: 1, ledAlone: 1 });
+  expect(await countReplication(h.state, clock)).toMatchObject([{ short: 1, shortButComplete: 1 }]);
   expect(h.state.assignments.get('stream:orders/0').inSync).toEqual(all);
 });

@@ -38,6 +38,7 @@ it('replication rows count copies and unserved shards, and a shard without an as
       leaderless: 3,
       handingOver: 1,
       short: 3,
+      shortButComplete: 1,
     },
   ]);
   expect(sumReplication([...rows, ...rows])).toEqual({ leaderless: 6, handingOver: 2, short: 6 });

@@ -203,6 +203,8 @@ export async function listShards(client: AdminClient, filter: AdminParams<'shard
     list.items.push(...page.items);
     if (list.problems !== undefined) Object.assign(list.problems, page.problems);
     if (list.conditions !== undefined) Object.assign(list.conditions, page.conditions);
+    if (page.upInSync !== undefined) Object.assign((list.upInSync ??= {}), page.upInSync);
+    if (page.items.length > 0 && page.onlyServices !== true) delete list.onlyServices;
     next = page.next;
   }
   return list;

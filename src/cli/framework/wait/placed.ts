@@ -79,8 +79,8 @@ export function waitUntilPlaced(session: Session, resources: readonly string[]):
       if (!level) return { done: false, text: progressText(status), left: work.total - work.done };
       const { items } = await client.call('placement.replication', { omitLeaders: true });
       const open = items.filter(
-        ({ resource, leaderless, short, misplaced = 0 }) =>
-          keys.has(resource) && leaderless + short + misplaced > 0,
+        ({ resource, leaderless, short, shortButComplete = 0, misplaced = 0 }) =>
+          keys.has(resource) && leaderless + short - shortButComplete + misplaced > 0,
       );
       if (open.length === 0) return { done: true, text: `every shard is in its place${troubleText(items)}` };
       return {

@@ -173,6 +173,9 @@ const replicationRow = z.object({
   ),
   conditions: conditionCountsSchema.optional().describe('its shards by what their clients see'),
   short: counterSchema.describe('shards with fewer in-sync copies than wanted'),
+  shortButComplete: counterSchema
+    .optional()
+    .describe('those of them whose copies all have every record, though a broker is down, if there are any'),
   refusingAppends: counterSchema
     .optional()
     .describe('shards with fewer in-sync copies than `minInSync`, if there are any'),
