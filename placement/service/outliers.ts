@@ -1,5 +1,6 @@
 import { isSlow, quickestFirst, SLOW, usualBeside } from '../model/broker/standing-out.ts';
 import { compareStrings, isServing, type Broker, type WorkerTraffic } from '../model/index.ts';
+import { failsNearlyAll } from './failing-requests.ts';
 import { resourcesOf } from './services.ts';
 
 /** A failed share stands out if it is `times` the usual one, at least `share`, and at least `failed` requests. */
@@ -14,7 +15,7 @@ export interface Outlier {
   readonly failures?: { readonly requests: number; readonly failed: number; readonly usualShare: number };
 }
 
-/** Compares each worker with those that serve the same resources. */
+/** Compares each worker with those that serve the same resources. Failures of nearly all requests have a check of their own. */
 export function findOutliers(
   brokers: ReadonlyMap<string, Broker>,
   traffic: readonly WorkerTraffic[],
@@ -36,7 +37,9 @@ function outliersAmong(peers: readonly WorkerTraffic[]): Outlier[] {
     const usualMs = time && time.count >= SLOW.count ? usualBeside(times, time)?.typicalMs : undefined;
     const usual = failed >= FAILING.failed ? usualBeside(busy, own) : undefined;
     const fails =
-      usual !== undefined && shareOf(own) >= Math.max(FAILING.share, FAILING.times * shareOf(usual));
+      usual !== undefined &&
+      !failsNearlyAll(own) &&
+      shareOf(own) >= Math.max(FAILING.share, FAILING.times * shareOf(usual));
     const found = {
       ...(time &&
         isSlow(time.typicalMs, usualMs) && { time: { typicalMs: time.typicalMs, usualMs: usualMs! } }),

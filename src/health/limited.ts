@@ -56,7 +56,8 @@ export async function limitedChecks(
     ...addressChecks(own),
     ...crashChecks(own),
     ...requestChecks(own),
-    ...outlierChecks(own),
+    // A worker's peers are those with the same resources, which the narrowed labels would not show.
+    ...outlierChecks(conditions, scope),
   ]);
 }
 

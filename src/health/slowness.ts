@@ -1,6 +1,7 @@
 // These checks are only notes, because restarts are gated on health, and a restart may be the cure.
 import type { FollowerWait } from '../../placement/model/index.ts';
-import { failsNearlyAll, findOutliers } from '../../placement/service/index.ts';
+import { findOutliers } from '../../placement/service/index.ts';
+import type { Scope } from '../access/index.ts';
 import { firstLines } from '../platform/text/lists.ts';
 import { followerWaitText, outlierText } from '../views/slowness-text.ts';
 import type { Finding } from './check.ts';
@@ -30,11 +31,10 @@ export function followerChecks(waits: readonly FollowerWait[] = []): Finding[] {
   ];
 }
 
-/** Names the workers that are far slower than their peers, or fail far more. The check `requests` has those that fail nearly all. */
-export function outlierChecks({ state, observed }: Observed): Finding[] {
-  const traffic = observed?.traffic ?? [];
-  const outliers = findOutliers(state.brokers, traffic).filter(
-    ({ time, failures }) => time !== undefined || !failsNearlyAll(failures!),
+/** Names the workers that are far slower than their peers, or fail far more. */
+export function outlierChecks({ state, observed }: Observed, scope?: Pick<Scope, 'hasBroker'>): Finding[] {
+  const outliers = findOutliers(state.brokers, observed?.traffic ?? []).filter(
+    ({ broker }) => scope?.hasBroker(state.brokers.get(broker)!) ?? true,
   );
   const [first] = outliers;
   if (first === undefined) return [];

@@ -118,7 +118,7 @@ export interface LinksMessage extends z.output<typeof links> {}
 const typicalTime = {
   /** How many were measured. */
   count: integer,
-  /** Their geometric mean. */
+  /** Their typical length, as `TypicalTime` finds it. */
   typicalMs: integer,
 };
 /** How long some waits have typically taken since the last heartbeat. */

@@ -6,21 +6,32 @@ import { TypicalTime } from '../../src/protocol/index.ts';
 import { broker } from './support/rows.ts';
 
 describe('a slow follower', () => {
-  const named = (...leaders: Record<string, number>[]) =>
+  /** The first leader is b1, the second b2, and so on. */
+  const judged = (leaders: Record<string, number>[], count = 20) =>
     judgeFollowers(
-      leaders.map((waits) =>
-        Object.entries(waits).map(([follower, typicalMs]) => ({ follower, typicalMs, count: 20 })),
+      new Map(
+        leaders.map((waits, n) => [
+          `b${n + 1}`,
+          Object.entries(waits).map(([follower, typicalMs]) => ({ follower, typicalMs, count })),
+        ]),
       ),
-    ).filter(({ usualMs }) => usualMs !== undefined);
+    );
+  const named = (...leaders: Record<string, number>[]) =>
+    judged(leaders).filter(({ usualMs }) => usualMs !== undefined);
 
   it('is named with the wait for the others', () => {
     expect(named({ b2: 19, b3: 713 }, { b1: 21, b3: 700 }, { b1: 20, b2: 18 })).toEqual([
-      { broker: 'b3', waitMs: 713, usualMs: 19 },
+      { broker: 'b3', waitMs: 700, usualMs: 21 },
     ]);
   });
 
   it.each([
     ['among two brokers', [{ b2: 700 }, { b1: 5 }], ['b2']],
+    [
+      'alone, though it also waits for its own follower',
+      [{ b2: 5 }, { b3: 310 }, { b1: 310 }, { b5: 5 }, { b4: 5 }],
+      ['b3'],
+    ],
     [
       'beside another slow one',
       [
@@ -63,12 +74,13 @@ describe('a slow follower', () => {
     expect(named(...leaders)).toEqual([]);
   });
 
-  it('is not judged by a few appends', () => {
-    const waits = [
-      { follower: 'b2', typicalMs: 2, count: 9 },
-      { follower: 'b3', typicalMs: 900, count: 4 },
-    ];
-    expect(judgeFollowers([waits])).toEqual([{ broker: 'b2', waitMs: 2 }]);
+  it('is judged by five appends of all its leaders together', () => {
+    const leaders = Array.from({ length: 5 }, () => ({ quick: 5, slow: 700 }));
+    expect(judged(leaders.slice(1), 1)).toEqual([]);
+    expect(judged(leaders, 1)).toEqual([
+      { broker: 'quick', waitMs: 5 },
+      { broker: 'slow', waitMs: 700, usualMs: 5 },
+    ]);
   });
 });
 
@@ -139,7 +151,14 @@ it('a long poll hardly moves the typical time', () => {
   const time = new TypicalTime();
   time.add(5, 19);
   time.add(30_000);
-  expect(time.read()).toEqual({ count: 20, typicalMs: 8 });
+  expect(time.read()).toEqual({ count: 20, typicalMs: 39 });
+});
+
+it('the typical time is long if every second wait is', () => {
+  const time = new TypicalTime();
+  time.add(1, 50);
+  time.add(2_000, 50);
+  expect(time.read()).toEqual({ count: 100, typicalMs: 361 });
 });
 
 it('a few slow waits replace many quick ones within half a minute', () => {

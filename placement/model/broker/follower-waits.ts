@@ -8,6 +8,8 @@ export interface LinkWait {
   readonly typicalMs: number;
 }
 
+type ComparedWait = LinkWait & { readonly usualMs: number | undefined };
+
 /** How long the leaders wait for a broker. */
 export interface FollowerWait {
   readonly broker: string;
@@ -19,25 +21,42 @@ export interface FollowerWait {
 
 /**
  * A broker is slow if at least half of its leaders wait far longer for it than for their other followers. A leader with large
- * records or a slow link waits for all of its followers alike. One with a single follower compares it with all other waits.
+ * records or a slow link waits for all of its followers alike. One with a single follower compares it with all other waits,
+ * and is not believed if others find that leader slow.
  *
  * @param byLeader For each leader, its waits.
  */
-export function judgeFollowers(byLeader: readonly (readonly LinkWait[])[]): FollowerWait[] {
-  const measured = byLeader.map((waits) => waits.filter(({ count }) => count >= SLOW.count));
-  const all = measured.flat().sort(quickestFirst);
-  const judged = measured.flatMap((waits) => {
-    const sorted = waits.length > 1 ? waits.toSorted(quickestFirst) : all;
-    return waits.map((wait) => ({ ...wait, usualMs: usualBeside(sorted, wait)?.typicalMs }));
-  });
-  return Array.from(
-    Map.groupBy(judged, ({ follower }) => follower),
-    ([broker, waits]): FollowerWait => {
-      const slow = waits.filter(({ typicalMs, usualMs }) => isSlow(typicalMs, usualMs));
-      const isNamed = 2 * slow.length >= waits.length;
-      const shown = (isNamed ? slow : waits).sort(quickestFirst);
-      const { typicalMs: waitMs, usualMs } = shown[shown.length >> 1]!;
-      return { broker, waitMs, ...(isNamed && usualMs !== undefined && { usualMs }) };
-    },
-  ).sort((a, b) => compareStrings(a.broker, b.broker));
+export function judgeFollowers(byLeader: ReadonlyMap<string, readonly LinkWait[]>): FollowerWait[] {
+  const all = [...byLeader.values()].flat().sort(quickestFirst);
+  const judge = (suspects: ReadonlySet<string>): FollowerWait[] => {
+    const compared = [...byLeader].flatMap(([leader, waits]) => {
+      const others = waits.length > 1 ? waits.toSorted(quickestFirst) : suspects.has(leader) ? [] : all;
+      return waits.map((wait) => ({ ...wait, usualMs: usualBeside(others, wait)?.typicalMs }));
+    });
+    return [...Map.groupBy(compared, ({ follower }) => follower)]
+      .filter(([, waits]) => isEnough(waits))
+      .map(([broker, waits]) => verdictOn(broker, waits))
+      .sort((a, b) => compareStrings(a.broker, b.broker));
+  };
+  const first = judge(new Set());
+  const suspects = new Set(first.filter(isNamed).map(({ broker }) => broker));
+  const second = suspects.size > 1 ? judge(suspects) : first;
+  // Two brokers that follow only each other cannot be told apart, so both are named.
+  return second.some(isNamed) ? second : first;
+}
+
+function verdictOn(broker: string, waits: readonly ComparedWait[]): FollowerWait {
+  const slow = waits.filter(({ typicalMs, usualMs }) => isSlow(typicalMs, usualMs));
+  const standsOut = 2 * slow.length >= waits.length && isEnough(slow);
+  const shown = (standsOut ? slow : waits).toSorted(quickestFirst);
+  const { typicalMs: waitMs, usualMs } = shown[(shown.length - 1) >> 1]!;
+  return { broker, waitMs, ...(standsOut && { usualMs: usualMs! }) };
+}
+
+function isEnough(waits: readonly LinkWait[]): boolean {
+  return waits.reduce((sum, { count }) => sum + count, 0) >= SLOW.count;
+}
+
+function isNamed({ usualMs }: FollowerWait): boolean {
+  return usualMs !== undefined;
 }

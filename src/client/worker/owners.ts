@@ -2,7 +2,6 @@ import { EvenkeelError } from '../../errors.ts';
 import { Bag } from '../../platform/bag.ts';
 import { createSystemRandom } from '../../platform/random.ts';
 import { unawaited } from '../../platform/unawaited.ts';
-import { mayHaveBegun } from '../begun.ts';
 import { MAX_TRUSTED } from '../http/hop-keys.ts';
 import { parseOrigin, type Origin } from '../http/worker-address.ts';
 import { parseResource } from '../keys.ts';
@@ -118,21 +117,22 @@ export class Owners {
       // process has ended.
       needsWorker: () => this.#session.state === 'stopped',
     });
-    const { connecting, monitor } = this.#session;
-    const beganAtMs = connecting.clock.now();
-    // Everything before the attempt that succeeds is a wait for the shard.
-    let attemptedAtMs: number | null = null;
+    const { clock } = this.#session.connecting;
+    const beganAtMs = clock.now();
+    // Everything but the last attempt is a wait for the shard.
+    let last: { beganAtMs: number; failedAtMs?: number } | undefined;
     this.#sending++;
     try {
       return await sending.run((target) => {
-        attemptedAtMs = connecting.clock.now();
-        return attempt(target);
+        const times: typeof last = (last = { beganAtMs: clock.now() });
+        const attempted = attempt(target);
+        attempted.catch(() => (times.failedAtMs = clock.now()));
+        return attempted;
       });
-    } catch (error) {
-      if (!mayHaveBegun(error)) attemptedAtMs = null;
-      throw error;
     } finally {
-      monitor.requestWaited((attemptedAtMs ?? connecting.clock.now()) - beganAtMs);
+      const nowMs = clock.now();
+      const attemptMs = last === undefined ? 0 : (last.failedAtMs ?? nowMs) - last.beganAtMs;
+      this.#session.monitor.requestWaited(nowMs - beganAtMs - attemptMs);
       this.#sending--;
       this.#closeIfDone();
     }

@@ -37,6 +37,8 @@ export class FollowerWaitBook {
         const time = recent.read(nowMs);
         return time !== null && isServing(this.#state.brokers.get(follower)) ? { follower, ...time } : [];
       });
-    return judgeFollowers(Array.from(this.#byLeader.values(), waitsOf));
+    return judgeFollowers(
+      new Map(this.#byLeader.entries().map(([leader, waits]) => [leader, waitsOf(waits)])),
+    );
   }
 }
