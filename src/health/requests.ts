@@ -52,12 +52,12 @@ export function requestChecks({ state, observed }: Observed): Finding[] {
   return allFacts.length === 0 ? [] : [{ name: 'requests', ok, detail: lines.join('; '), facts: allFacts }];
 }
 
-/** Keeps the check `deploy` from calling a deploy under way whose rollout another check finds halted. */
+/** Keeps the check `deploy` from calling a halted deploy under way if the halt has damped nobody, as with a `dampForMs` of 0. */
 export function withHalts(checks: readonly Finding[]): Finding[] {
   const facts = checks.flatMap((check) => check.facts ?? []);
   const halted = facts.filter(({ code }) => code === 'rollout_halted');
   const isHalted = ({ fields }: Fact): boolean =>
-    halted.some((halt) => halt.fields['release'] === fields['release']);
+    halted.some((halt) => ['resource', 'release'].every((name) => halt.fields[name] === fields[name]));
   return checks.map((check) =>
     check.name === 'deploy' && check.facts?.some(isHalted) === true
       ? { ...check, title: 'A deploy is halted', level: 'risk' }

@@ -89,6 +89,7 @@ export function serviceChecks(
   const { state, observed } = conditions;
   const refusing = counts.filter(({ condition }) => condition === 'refusing_appends');
   const deploys = listDeploys(state.brokers.values(), observed?.nowMs ?? state.timeMs);
+  const isHalted = deploys.some((row) => row.isHalted);
   const trials = listTrials(state.brokers.values());
   const appends: Finding = {
     name: 'appends',
@@ -101,7 +102,8 @@ export function serviceChecks(
     name: 'deploy',
     ok: true,
     ...(trials.length > 0 && { title: 'A new release has not served a shard yet' }),
-    level: trials.some(({ damped }) => damped > 0) ? 'risk' : 'planned',
+    ...(isHalted && { title: 'A deploy is halted' }),
+    level: isHalted || trials.some(({ damped }) => damped > 0) ? 'risk' : 'planned',
     detail: firstLines([...trials.map(trialText), ...deploys.map(deployText)], MAX_LINES).join('; '),
     facts: [
       ...trials.map((row) => fact('release_untried', row)),

@@ -17,7 +17,7 @@ export interface DeployRow {
   readonly replaced: number;
   /** The time until all releases share the shards again, unless another worker is replaced before then. */
   readonly leftMs: number;
-  /** Set if the rollout of the release is halted. */
+  /** Set if the rollout is halted. */
   readonly isHalted?: true | undefined;
 }
 
@@ -41,11 +41,24 @@ export function listDeploys(brokers: Iterable<Broker>, nowMs: number): DeployRow
         arrived: running.length - replaced,
         replaced,
         leftMs: Math.round(endsAtMs - nowMs),
-        ...(running.some((worker) => releaseOf(worker) === release && dampingCause(worker) === 'halt') && {
-          isHalted: true as const,
-        }),
+        ...(isHaltedAmong(workers, release) && { isHalted: true as const }),
       };
     });
+}
+
+/**
+ * Whether a halt holds up the deploy. A halt damps the workers of its release, so the shards then go to an older one. A fix
+ * that arrives after them is a deploy of its own.
+ *
+ * @param release The release that gets the shards.
+ */
+export function isHaltedAmong(workers: readonly Broker[], release: string): boolean {
+  const running = workers.filter(isServing);
+  const firstJoinMs = (of: string): number =>
+    Math.min(...running.filter((worker) => releaseOf(worker) === of).map((worker) => worker.registeredAtMs));
+  const isDamped = (worker: Broker): boolean => ['halt', 'haltByKeys'].includes(dampingCause(worker) ?? '');
+  const halted = new Set(running.filter(isDamped).map(releaseOf));
+  return halted.values().some((of) => firstJoinMs(of) >= firstJoinMs(release));
 }
 
 /** A release that has not served a shard yet. */
@@ -82,8 +95,7 @@ export function serviceReleaseText({ resource, release }: Pick<DeployRow, 'resou
 }
 
 export function deployText({ resource, release, arrived, replaced, leftMs, isHalted }: DeployRow): string {
-  if (isHalted)
-    return `the deploy of ${resource} to ${releaseText(release)} is halted: roll back, or deploy a fix`;
+  if (isHalted) return `the deploy of ${resource} is halted: roll back, or deploy a fix`;
   return (
     `${resource} is being deployed to ${releaseText(release)}, with ${arrived} of ${arrived + replaced} workers; ` +
     `the others get no shards for ${durationText(leftMs)} more`

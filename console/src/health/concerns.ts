@@ -6,8 +6,8 @@ type Fact = NonNullable<Check['findings']>[number];
 
 /** The checks that count shards which are not served, refuse appends or lack a copy. */
 const OF_SHARDS: ReadonlySet<string> = new Set(['leaders', 'appends', 'copies']);
-/** Such a fact names a shard's leader only as an example, and that broker may be sound. */
-const CAUSES: ReadonlySet<string> = new Set(SHARD_CAUSE_CODES);
+/** The broker in such a fact may be sound. A cause names a shard's leader only as an example. */
+const NO_BLAME: ReadonlySet<string> = new Set([...SHARD_CAUSE_CODES, 'broker_stopping', 'broker_checking']);
 
 /** What a page shows. */
 export interface Subject {
@@ -19,8 +19,14 @@ export interface Subject {
 export function concernsOf(checks: readonly Check[], { resource, brokers = [] }: Subject): Finding[] {
   const isAbout = ({ code, fields }: Fact): boolean =>
     (resource !== undefined && fields['resource'] === resource) ||
-    (!CAUSES.has(code) && brokers.some((id) => fields['broker'] === id));
-  return failing(checks).filter(({ findings = [] }) => findings.some(isAbout));
+    (!NO_BLAME.has(code) && brokers.some((id) => fields['broker'] === id));
+  // The findings that a long list leaves out may be about any subject of their kind.
+  const mayBeAbout = ({ code, fields }: Fact): boolean =>
+    (resource !== undefined && 'resource' in fields) ||
+    (brokers.length > 0 && !NO_BLAME.has(code) && 'broker' in fields);
+  return failing(checks).filter(({ findings = [], moreFindings }) =>
+    findings.some(moreFindings === undefined ? isAbout : mayBeAbout),
+  );
 }
 
 /** Returns the failing checks that count shards, the worst first. */

@@ -80,7 +80,9 @@ function ShardFigures({ checks, placed }: Pick<Props, 'checks'> & { readonly pla
             ? 'there are none yet'
             : unwanted > 0
               ? 'the others are scaled to zero'
-              : 'all of them'}
+              : refusing > 0
+                ? 'but not all take appends'
+                : 'all of them'}
         </Figure>
       )}
       {refusals}

@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 import { releaseOf } from '../../../placement/model/index.ts';
 import { deployAmong } from '../../../placement/service/index.ts';
+import { isHaltedAmong } from '../../../src/views/deploys.ts';
 import { durationText } from '../../../src/views/duration.ts';
 import { isGone, type BrokerItem } from '../brokers/state.ts';
 import { factsOf } from '../health/concerns.ts';
@@ -23,14 +24,22 @@ export function DeployCard({ resource, workers, nowMs, owned }: Props): JSX.Elem
   const halts = factsOf(useChecks(), 'rollout_halted').filter((fact) => fact['resource'] === resource);
   const deploy = nowMs === null ? null : deployAmong(workers, nowMs);
   if (nowMs === null || deploy === null) return null;
+  if (isHaltedAmong(workers, deploy.release) || halts.some((fact) => fact['release'] === deploy.release))
+    return (
+      <Card title="Deploy">
+        <p class="body">
+          <Badge tone="bad">Halted</Badge> The new release fails where another works, so no further worker of
+          it becomes ready. Roll back, or deploy a fix.
+        </p>
+      </Card>
+    );
   const running = workers.filter((worker) => !isGone(worker));
   const arrived = running.filter((worker) => releaseOf(worker) === deploy.release);
-  const isHalted = halts.some((fact) => fact['release'] === deploy.release);
   return (
     <Card title="Deploy">
       <div class="body stack">
         <p class="row">
-          {isHalted ? <Badge tone="bad">Halted</Badge> : <Badge tone="info">Under way</Badge>}
+          <Badge tone="info">Under way</Badge>
           <strong>
             <Sentence
               text={deploy.release ? `To release ${deploy.release}` : 'To workers that name no release'}
@@ -44,9 +53,7 @@ export function DeployCard({ resource, workers, nowMs, owned }: Props): JSX.Elem
           total={sum(owned.values())}
         />
         <p class="muted">
-          {isHalted
-            ? 'The release fails where another works, so no further worker of it becomes ready. Roll back, or deploy a fix.'
-            : `Shards go only to this release, and moves for balance wait. If no worker joins or leaves for ${durationText(deploy.endsAtMs - nowMs)}, the releases share the shards as equals.`}
+          {`Shards go only to this release, and moves for balance wait. If no worker joins or leaves for ${durationText(deploy.endsAtMs - nowMs)}, the releases share the shards as equals.`}
         </p>
       </div>
     </Card>

@@ -24,7 +24,10 @@ export const deploysSchema = z
         leftMs: counterSchema.describe(
           'the time until all releases share the shards, unless another new worker joins',
         ),
-        isHalted: z.literal(true).optional().describe('present if the rollout of that release is halted'),
+        isHalted: z
+          .literal(true)
+          .optional()
+          .describe('present if the rollout is halted, so that the shards stay with an older release'),
       })
       .meta({ id: 'Deploy' }),
   )

@@ -1,0 +1,13 @@
+import { expect, it } from 'vitest';
+import { DAMPING_REASONS } from '../../../placement/model/index.ts';
+import { isHaltedAmong } from '../../../src/views/deploys.ts';
+import { broker } from '../../placement/support/rows.ts';
+
+const worker = (release: string, registeredAtMs: number, more = {}) =>
+  broker(release, { labels: { 'evenkeel/release': release }, registeredAtMs, ...more });
+
+it('a deploy is halted while the shards stay with an older release, but not once a fix has arrived', () => {
+  const damping = { untilMs: 9e12, reason: DAMPING_REASONS.halt };
+  const workers = [worker('v1', 1), worker('v2', 2, { damping }), worker('v3', 3)];
+  expect(['v1', 'v2', 'v3'].map((release) => isHaltedAmong(workers, release))).toEqual([true, true, false]);
+});
