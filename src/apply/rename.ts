@@ -1,5 +1,5 @@
-import { renamed, resourceKey, shardKey, stopsRenamed } from '../../placement/model/index.ts';
-import { awaitedProblem, isForWorkers, namedResource, type Command } from '../command/index.ts';
+import { isService, renamed, resourceKey, shardKey, stopsRenamed } from '../../placement/model/index.ts';
+import { awaitedProblem, namedResource, type Command } from '../command/index.ts';
 import { countBytes, type ClusterState, type ResourceRow } from '../state/index.ts';
 import { growthProblem } from './growth.ts';
 import { done, refuse, type Outcome, type Sliced } from './outcome.ts';
@@ -14,7 +14,7 @@ export function* renameResource(
 ): Sliced<Outcome> {
   const before = namedResource(state, command);
   if ('code' in before) return refuse(before.code, before.message);
-  if (isForWorkers(before))
+  if (isService(before))
     return refuse('refused', `${resourceKey(before)} is for workers, which know it by this name`);
   const awaited = awaitedProblem(state);
   if (awaited !== null) return refuse('refused', awaited);

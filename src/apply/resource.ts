@@ -1,6 +1,7 @@
 import {
   findHolder,
   hasFeature,
+  isService,
   resourceFields,
   resourceKey,
   shardKey,
@@ -13,7 +14,6 @@ import {
   countChanges,
   deletedKeys,
   firstOf,
-  isForWorkers,
   keyOfChange,
   leasedWorkerRefusal,
   notAShard,
@@ -64,7 +64,7 @@ export function leaseProblem(state: ClusterState, deleted: ReadonlySet<string>):
 }
 
 function addsShards({ before, after }: ResourceChange): boolean {
-  return after !== null && !isForWorkers(after) && after.shards > (before?.shards ?? 0);
+  return after !== null && !isService(after) && after.shards > (before?.shards ?? 0);
 }
 
 function growthOf({ before, after }: ResourceChange): number {

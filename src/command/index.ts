@@ -29,4 +29,4 @@ export { pauseProblem, stopsProblem } from './stops.ts';
 export { ADOPTED, adoptionProblem } from './adoption.ts';
 export { firstOf } from '../platform/text/lists.ts';
 export * from './restore.ts';
-export { isForWorkers, SHARD_COUNT_ADVICE } from './worker-resources.ts';
+export { SHARD_COUNT_ADVICE } from './worker-resources.ts';

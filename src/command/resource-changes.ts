@@ -3,8 +3,9 @@ import {
   compareStrings,
   findFinalActs,
   hasFeature,
-  lacksMinimum,
   hasFixedShards,
+  isService,
+  lacksMinimum,
   mayHold,
   patchLabels,
   protectionProblem,
@@ -25,7 +26,7 @@ import { selects } from './selector.ts';
 import type { CommandOf, Selection, ResourcePatch } from './types.ts';
 import { idleRulesProblem } from './placement-rules.ts';
 import { resourceProblem } from './validate.ts';
-import { isForWorkers, workerResourceProblem } from './worker-resources.ts';
+import { workerResourceProblem } from './worker-resources.ts';
 
 type OfOne = CommandOf<'createResource' | 'alterResource' | 'deleteResource'>;
 type OfMany = CommandOf<'alterResources' | 'deleteResources' | 'applyResources'>;
@@ -277,7 +278,7 @@ export function changeChecker(state: ResourceState): (change: ResourceChange) =>
     if (accepted?.has(rules) === true || rules === rulesText(before ?? {})) return null;
     // A resource for workers is not checked against the brokers, since its workers cannot register before it
     // exists.
-    const idle = isForWorkers(after) ? null : idleRulesProblem(after, [...brokers.values()]);
+    const idle = isService(after) ? null : idleRulesProblem(after, [...brokers.values()]);
     if (idle !== null) return invalid(`${key}: ${idle}`);
     (accepted ??= new Set()).add(rules);
     return null;

@@ -1,22 +1,16 @@
-import { hasWorkerLabel, namedResources, workerLabel } from '../../placement/model/broker/workers.ts';
-import { resourceKey, type Resource } from '../../placement/model/index.ts';
-
-type Constrained = Pick<Resource, 'constraints'>;
+import { namedResources, workerLabel } from '../../placement/model/broker/workers.ts';
+import { isService, resourceKey, type Resource } from '../../placement/model/index.ts';
 
 export const SHARD_COUNT_ADVICE =
   'For another number, stop its workers and delete it (docs/guides/services.md#change-the-number-of-shards)';
-
-export function isForWorkers({ constraints }: Constrained): boolean {
-  return hasWorkerLabel(constraints?.brokers);
-}
 
 /**
  * Returns why a change to a resource for workers is invalid, or `null`. Its number of shards cannot change,
  * since workers map keys by that number, and two of them could own one key meanwhile.
  */
 export function workerResourceProblem(before: Resource | null, after: Resource): string | null {
-  const was = before !== null && isForWorkers(before);
-  if (!was && !isForWorkers(after)) return null;
+  const was = before !== null && isService(before);
+  if (!was && !isService(after)) return null;
   const key = resourceKey(after);
   if (before !== null && !was) return `${key} was not created for workers: create another with --workers`;
   if (before !== null && before.shards !== after.shards)

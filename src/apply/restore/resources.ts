@@ -1,4 +1,5 @@
 import {
+  isService,
   renamed,
   resourceId,
   resourceKey,
@@ -6,13 +7,7 @@ import {
   withFreeId,
   type Resource,
 } from '../../../placement/model/index.ts';
-import {
-  isForWorkers,
-  parseResource,
-  resourceProblem,
-  SHARD_BYTES,
-  type CommandOf,
-} from '../../command/index.ts';
+import { parseResource, resourceProblem, SHARD_BYTES, type CommandOf } from '../../command/index.ts';
 import {
   FOUND,
   resourceWithId,
@@ -197,7 +192,7 @@ function hasRoom(state: ClusterState, resource: Resource, shardsBefore: number):
 }
 
 function mayRename(state: ClusterState, resource: Resource): boolean {
-  return !isForWorkers(resource) && isOpen(state, resource);
+  return !isService(resource) && isOpen(state, resource);
 }
 
 /**

@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { hasWorkerLabel, resourceKey, type Resource } from '../../../placement/model/index.ts';
-import { firstOf, isForWorkers } from '../../command/index.ts';
+import { hasWorkerLabel, isService, resourceKey, type Resource } from '../../../placement/model/index.ts';
+import { firstOf } from '../../command/index.ts';
 import type { StateView } from '../../state/index.ts';
 
 export const warning = z
@@ -16,7 +16,7 @@ export function brokerShortage({ brokers }: StateView, created: readonly Resourc
   const live = [...brokers.values()].filter(
     ({ lifecycle, labels }) => lifecycle === 'live' && !hasWorkerLabel(labels),
   ).length;
-  const short = created.filter((resource) => !isForWorkers(resource) && resource.replicationFactor > live);
+  const short = created.filter((resource) => !isService(resource) && resource.replicationFactor > live);
   if (short.length === 0) return {};
   const copies = Math.max(...short.map(({ replicationFactor }) => replicationFactor));
   const needed = Math.max(...short.map(({ minInSync = 1 }) => minInSync));

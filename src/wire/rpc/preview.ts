@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import type { Resource } from '../../../placement/model/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { Intent, Preview } from '../../node/index.ts';
 import type { RpcContext } from './method.ts';
@@ -51,7 +52,8 @@ export async function previewIfAsked(
 ): Promise<{ price?: Preview }> {
   if (!asked.price) return {};
   const { state } = context.node;
-  const changed = intent.changes?.map(({ resource }) => resource) ?? [];
-  const services = servicesField(state, [...state.resources.keys(), ...changed]);
+  const resources = new Map<string, Resource>(state.resources);
+  for (const { resource, after } of intent.changes ?? []) if (after !== null) resources.set(resource, after);
+  const services = servicesField({ resources, brokers: state.brokers }, [...resources.keys()]);
   return { price: { ...(await context.askLeader('placement.price', intent)), ...services } };
 }

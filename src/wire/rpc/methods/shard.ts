@@ -291,7 +291,7 @@ function notesOn(
   const resources = rows.map(({ shard }) => splitShard(shard).resource);
   return {
     ...(differing.length > 0 && { upInSync: Object.fromEntries(differing) }),
-    ...servicesField(state, resources),
+    ...(rows.length > 0 && servicesField(state, resources)),
   };
 }
 
