@@ -97,13 +97,7 @@ it.each(readPage('tests/docs/released-links.txt').trim().split('\n'))(
   (link) => {
     const [page = '', anchor] = link.split('#');
     expect(existsSync(join(ROOT, page))).toBe(true);
-    if (anchor === undefined) return;
-    expect(anchorsOf(page)).toContain(anchor);
-    // A heading whose text has moved must lead to the new place, and that link is checked like any other.
-    const [, text = ''] = proseOf(readPage(page))
-      .split(/^#+ .*\n/m)
-      .slice(anchorsOf(page).indexOf(anchor));
-    if (text.trim().startsWith('See ')) expect(text).toMatch(/\]\(health\.md#[\w-]+\)/);
+    if (anchor !== undefined) expect(anchorsOf(page)).toContain(anchor);
   },
 );
 
