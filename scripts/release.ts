@@ -1,4 +1,4 @@
-// Makes a release of the project in the current folder: `npm run release -- VERSION [--dry-run]` (CONTRIBUTING.md).
+// Makes a release of the project in the current folder: `npm run release -- VERSION [--dry-run]` (docs/internals/releasing.md).
 // It writes, commits and tags on this machine only. Pushing the tag starts the workflow that publishes.
 import { execFileSync } from 'node:child_process';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-# Publishes the release of a tag. CONTRIBUTING.md says what the repository needs for that.
+# Publishes the release of a tag. docs/internals/releasing.md says what the repository needs for that.
 # After a failure, choose "Re-run failed jobs": those use the same files, and skip what is published already.
 name: Release
 

@@ -1,4 +1,4 @@
-// Packs and publishes a release (CONTRIBUTING.md, "Releasing"). It imports no package, so Node runs it without an install.
+// Packs and publishes a release (docs/internals/releasing.md). It imports no package, so Node runs it without an install.
 import { ReleaseFolder } from './files.ts';
 import { pack, PARTS, type Part } from './pack.ts';
 import { findRepository } from './repository.ts';

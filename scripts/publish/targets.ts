@@ -63,7 +63,7 @@ function publishPackages(folder: ReleaseFolder): void {
         lookUp('npm', ['view', name, 'name', '--prefer-online', ERRORS_ONLY], /E404/) === null
       )
         throw new Refused(
-          `${name} does not exist on npm, and a trusted publisher cannot create it: see "The first release" in CONTRIBUTING.md`,
+          `${name} does not exist on npm, and a trusted publisher cannot create it: see "The first release" in docs/internals/releasing.md`,
         );
       run('npm', ['publish', path, '--access', 'public', ERRORS_ONLY, ...provenance]);
     });
