@@ -1,44 +1,4 @@
-import {
-  afterEndedModes,
-  brokerEvent,
-  BY_HAND,
-  changed,
-  clusterFile,
-  compareShards,
-  confirmed,
-  inSyncEvent,
-  isServing,
-  layoutToExport,
-  MoveSlots,
-  refusalOf,
-  resourceKey,
-  stepEvent,
-  stopsAfter,
-  stopsAfterLayout,
-  stopsAt,
-  synced,
-  withAim,
-  withEvent,
-  withHome,
-  withLapses,
-  withoutLapses,
-  writeStep,
-  type Assignment,
-  type Broker,
-  type Cause,
-  type ClusterFile,
-  type DecidedLayout,
-  type Move,
-  type Reports,
-  type RowChange,
-  type ShardReport,
-  type PlacementSnapshot,
-  type Step,
-  type Stop,
-  type LayoutHeader,
-  type Policy,
-  type Resource,
-} from '../model/index.ts';
+import { afterEndedModes, brokerEvent, BY_HAND, changeAfterConfirmation, changeAfterSync, changed, clusterFile, compareShards, inSyncEvent, isServing, layoutToExport, MoveSlots, refusalOf, resourceKey, stepEvent, stopsAfter, stopsAfterLayout, stopsAt, withAim, withEvent, withHome, withLapses, withoutLapses, writeStep, type Assignment, type Broker, type Cause, type ClusterFile, type DecidedLayout, type LayoutHeader, type Move, type PlacementSnapshot, type Policy, type Reports, type Resource, type RowChange, type ShardReport, type Step, type Stop } from '../model/index.ts';
 import { Cluster } from '../walk/index.ts';
 
 /**
@@ -193,7 +153,7 @@ export class WhatIfCluster extends Cluster {
   report(row: Assignment, inSync: readonly string[]): void {
     this.tell({ kind: 'report', inSync, previous: row });
     this.note(inSyncEvent(row, inSync));
-    this.change(row, synced(row, new Set(inSync), this.nowMs));
+    this.change(row, changeAfterSync(row, new Set(inSync), this.nowMs));
   }
 
   /** Applies a change that a broker reports to a row. `null` changes nothing. */
@@ -317,7 +277,7 @@ export class WhatIfCluster extends Cluster {
     if (row?.state !== 'assigning' || !this.serves(row.leader)) return;
     this.change(
       row,
-      confirmed(row, (id) => this.serves(id)),
+      changeAfterConfirmation(row, (id) => this.serves(id)),
     );
   }
 

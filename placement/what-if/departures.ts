@@ -1,18 +1,4 @@
-import {
-  delaysShutdown,
-  evicted,
-  EvictionCost,
-  evictionUnderWay,
-  isServing,
-  policyInForce,
-  readmitted,
-  silenced,
-  withCondition,
-  withoutCondition,
-  compareStrings,
-  type Broker,
-  type DiskHealth,
-} from '../model/index.ts';
+import { changeAfterSilence, compareStrings, delaysShutdown, evicted, EvictionCost, evictionUnderWay, isServing, policyInForce, readmitted, withCondition, withoutCondition, type Broker, type DiskHealth } from '../model/index.ts';
 import type { WhatIfCluster } from './cluster.ts';
 
 /** An event by which a broker stops, is evicted, or reports its disk. */
@@ -88,6 +74,6 @@ export function putGone(cluster: WhatIfCluster, broker: Broker): void {
   for (const row of cluster.rowsOn(broker.id))
     cluster.change(
       row,
-      silenced(row, broker.id, () => true),
+      changeAfterSilence(row, broker.id, () => true),
     );
 }

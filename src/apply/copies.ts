@@ -1,21 +1,5 @@
 // Writes what a broker says about its own copies. No such entry removes a copy from a shard, or adds one to `inSync`.
-import {
-  addressOf,
-  canSpare,
-  failureOf,
-  hasFailed,
-  hasFeature,
-  inSyncEvent,
-  isNewAddress,
-  mayHaveLostLog,
-  MOST_TRIES,
-  reopened,
-  withCopyAddress,
-  withCopyFacts,
-  withFailure,
-  withoutCopy,
-  type FailedCopy,
-} from '../../placement/model/index.ts';
+import { addressOf, canSpare, changeAfterReopening, failureOf, hasFailed, hasFeature, inSyncEvent, isNewAddress, mayHaveLostLog, MOST_TRIES, withCopyAddress, withCopyFacts, withFailure, withoutCopy, type FailedCopy } from '../../placement/model/index.ts';
 import { MAX_DETAIL_CHARS, MAX_PLACED_STATE_BYTES, type CommandOf } from '../command/index.ts';
 import type { AssignmentRow, ClusterState } from '../state/index.ts';
 import { cut, done, refuse, type Outcome, type Sliced } from './outcome.ts';
@@ -114,7 +98,7 @@ function clear(state: ClusterState, row: AssignmentRow, broker: string): void {
   }
   // A leader's copy may have lost records that only a follower has now. New records must not share their epoch.
   const opensEpoch = row.leader === broker && row.inSync.includes(broker);
-  rewrite(state, cleared, opensEpoch ? reopened(row) : {}, { opensEpoch });
+  rewrite(state, cleared, opensEpoch ? changeAfterReopening(row) : {}, { opensEpoch });
 }
 
 /**

@@ -1,6 +1,6 @@
 // Epochs are derived from the time of their log entry, because a counter would go back if the state were
 // restored (docs/internals/histories.md).
-import { reopened, splitShard } from '../../placement/model/index.ts';
+import { changeAfterReopening, splitShard } from '../../placement/model/index.ts';
 import { COUNTS_PER_MS, MAX_KEPT_COUNTER, MAX_RAISED_EPOCH, type CommandOf } from '../command/index.ts';
 import { inShardOrder, type ClusterState } from '../state/index.ts';
 import { done, refuse, type Outcome, type Sliced } from './outcome.ts';
@@ -42,7 +42,7 @@ export function* raiseEpochs(
     const isLow = (opensEpoch ? row.epoch : row.generation) <= above;
     if (isLow && (scope?.has(splitShard(row.shard).resource) ?? true)) {
       const raised = { ...row, generation: Math.max(row.generation, above) };
-      rewrite(state, raised, opensEpoch ? reopened(row) : {}, { opensEpoch });
+      rewrite(state, raised, opensEpoch ? changeAfterReopening(row) : {}, { opensEpoch });
       shards++;
     }
     yield;

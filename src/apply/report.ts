@@ -1,17 +1,4 @@
-import {
-  confirmed,
-  dampingOnReach,
-  failedOnLeader,
-  hasFailed,
-  hasFeature,
-  hasLapsed,
-  inSyncEvent,
-  isComplete,
-  isFailing,
-  policyOfLog,
-  synced,
-  withCondition,
-} from '../../placement/model/index.ts';
+import { changeAfterConfirmation, changeAfterSync, dampingOnReach, failedOnLeader, hasFailed, hasFeature, hasLapsed, inSyncEvent, isComplete, isFailing, policyOfLog, withCondition } from '../../placement/model/index.ts';
 import type { CommandOf, RowResult } from '../command/index.ts';
 import type { AssignmentRow, ClusterState } from '../state/index.ts';
 import { damp, trustRelease } from './brokers/verdicts.ts';
@@ -41,9 +28,9 @@ export function* confirm(state: ClusterState, command: CommandOf<'confirm'>): Sl
   for (const { shard, generation } of command.shards) {
     const row = currentRow(state, command.broker, shard, generation);
     if ('leader' in row && row.state === 'assigning') {
-      rewrite(state, row, { served: 'leader', ...confirmed(row, isServing) });
+      rewrite(state, row, { served: 'leader', ...changeAfterConfirmation(row, isServing) });
     }
-    results.push('leader' in row ? accepted(shard) : row);
+    results.push('leader' in row ? acceptedResult(shard) : row);
     yield;
   }
   return done(results);
@@ -114,17 +101,17 @@ function reportShard(state: ClusterState, broker: string, reported: Reported): R
     }
   }
   const drained = row.drained || reported.drained;
-  const change = synced(row, named, state.timeMs);
+  const change = changeAfterSync(row, named, state.timeMs);
   // Only the leader knows whether a copy that it takes out of the set has a log of this history.
   const keepsLog = (id: string): boolean => reported.lapsed?.includes(id) ?? hasLapsed(row, id);
   if (change === null && (row.lapsed ?? []).every(keepsLog)) {
     // A change of `drained` alone needs no new generation, since no conditional write depends on it.
     if (drained !== row.drained) state.putAssignment({ ...row, drained });
-    return accepted(shard);
+    return acceptedResult(shard);
   }
   state.noteEvent(inSyncEvent(row, inSync));
   rewrite(state, row, { ...change, drained }, { keepsLog });
-  return accepted(shard);
+  return acceptedResult(shard);
 }
 
 function reportHandler(state: ClusterState, row: AssignmentRow, fails: boolean): RowResult {
@@ -145,7 +132,7 @@ function reportHandler(state: ClusterState, row: AssignmentRow, fails: boolean):
     if (!before.on.includes(leader) && hasFeature(state, 'containment'))
       state.noteEvent({ event: 'aim_missed', shard });
   }
-  return accepted(shard);
+  return acceptedResult(shard);
 }
 
 /**
@@ -182,6 +169,6 @@ function currentRow(
   return row;
 }
 
-function accepted(shard: string): RowResult {
+function acceptedResult(shard: string): RowResult {
   return { shard, result: 'accepted', detail: '' };
 }

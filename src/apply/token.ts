@@ -8,7 +8,7 @@ export function createToken(state: ClusterState, { token, keepsExpired }: Comman
   const { id, name, bootstrap, createdAtMs } = token;
   // A repeated bootstrap token is accepted, since every node proposes it.
   if (bootstrap && state.tokens.has(id)) return done({ id });
-  if (state.tokens.has(id) || named(state, name) !== undefined) {
+  if (state.tokens.has(id) || tokenNamed(state, name) !== undefined) {
     return refuse('already_exists', `the token ${name} exists: choose another name, or revoke it first`);
   }
   const mayDelete = keepsExpired !== true || state.tokens.size >= MAX_TOKENS;
@@ -26,7 +26,7 @@ export function createToken(state: ClusterState, { token, keepsExpired }: Comman
 }
 
 export function revokeToken(state: ClusterState, { name }: CommandOf<'revokeToken'>): Outcome {
-  const row = named(state, name);
+  const row = tokenNamed(state, name);
   if (row === undefined) return refuse('not_found', noneNamed('token', name));
   if (row.bootstrap) state.tokenTable.put(row.id, { ...row, revoked: true });
   else state.tokenTable.delete(row.id);
@@ -42,6 +42,6 @@ export function useTokens(state: ClusterState, { ids, atMs }: CommandOf<'useToke
   return done({});
 }
 
-function named(state: ClusterState, name: string): TokenRow | undefined {
+function tokenNamed(state: ClusterState, name: string): TokenRow | undefined {
   return [...state.tokens.values()].find((row) => row.name === name && !row.revoked);
 }

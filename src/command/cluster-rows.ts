@@ -1,13 +1,4 @@
-import {
-  isServing,
-  malformed,
-  MODES,
-  resourceId,
-  resourceKey,
-  type Assignment,
-  type Broker,
-  type Resource,
-} from '../../placement/model/index.ts';
+import { isServing, MODES, resourceId, resourceKey, shapeProblem, type Assignment, type Broker, type Resource } from '../../placement/model/index.ts';
 import { ShardMap } from '../state/index.ts';
 import { MAX_BROKERS, MAX_RESOURCES, MAX_SHARDS } from './limits.ts';
 import { parseResource, parseShard, quote } from './names.ts';
@@ -132,7 +123,7 @@ function assignmentProblem(
     if (!brokers.has(id))
       return invalid(`assignment ${shard} names ${quote(id)}, which is not among the brokers`);
   }
-  const shape = malformed(assignment);
+  const shape = shapeProblem(assignment);
   if (shape !== null) return invalid(`assignment ${shard}: ${shape}`);
   if (assignment.generation < 1 || assignment.epoch < 1 || assignment.epoch > assignment.generation) {
     return invalid(

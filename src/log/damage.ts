@@ -1,7 +1,7 @@
 import { EvenkeelError } from '../errors.ts';
 
 /** Returns the error for a damaged or incomplete store. The member must not serve, vote or replicate from it. */
-export function damaged(directory: string, what: string): EvenkeelError {
+export function damageError(directory: string, what: string): EvenkeelError {
   return new EvenkeelError(
     'corrupt',
     `the data directory ${directory} is damaged: ${what}. This member must not run on it. Move the directory aside, ` +

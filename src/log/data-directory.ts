@@ -6,7 +6,7 @@ import type { Disk, KeyValueStore } from '../platform/disk/disk.ts';
 import { EvenkeelError, newerFormat } from '../errors.ts';
 import type { SyncTimes } from '../platform/disk/sync-times.ts';
 import type { Logger } from '../platform/logging/logger.ts';
-import { damaged } from './damage.ts';
+import { damageError } from './damage.ts';
 import { BOOT_KEY, END_KEY, ENTRIES_END, HARD_STATE_KEY, entryKey } from './keys.ts';
 import { LogStorage } from './log-storage.ts';
 import { LossWatch } from './loss-watch.ts';
@@ -134,7 +134,7 @@ async function openStore(options: DataDirectoryOptions, first: boolean): Promise
 
 function withAdvice(error: unknown, directory: string): unknown {
   const isDamage = error instanceof EvenkeelError && error.code === 'corrupt';
-  return isDamage ? damaged(directory, error.message) : error;
+  return isDamage ? damageError(directory, error.message) : error;
 }
 
 async function checkStore(disk: Disk, directory: string): Promise<void> {
@@ -155,9 +155,9 @@ async function openParts(
   const hasState =
     (await hasRow(store, entryKey(0), ENTRIES_END)) || (await hasRow(store, HARD_STATE_KEY, END_KEY));
   if (found === null && hasState)
-    throw damaged(directory, 'identity.json is missing, but the store has a log');
+    throw damageError(directory, 'identity.json is missing, but the store has a log');
   const mark = await Mark.open(disk, join(directory, 'mark'), found === null);
-  if (mark === null) throw damaged(directory, 'the file `mark` is missing or its checksum is wrong');
+  if (mark === null) throw damageError(directory, 'the file `mark` is missing or its checksum is wrong');
   try {
     const wasMigrated = found !== null && (await upgrade(options, found, store, mark));
     const bootCount = await countBoot(store, mark, directory);
@@ -198,9 +198,9 @@ async function hasRow(store: KeyValueStore, gte: Uint8Array, lt: Uint8Array): Pr
 async function countBoot(store: KeyValueStore, mark: Mark, directory: string): Promise<number> {
   const value = await store.get(BOOT_KEY);
   const before = value === null ? 0 : decodeBootCount(value);
-  if (before === null) throw damaged(directory, 'the checksum of the boot count is wrong');
+  if (before === null) throw damageError(directory, 'the checksum of the boot count is wrong');
   if (before < mark.value.boot) {
-    throw damaged(directory, `its boot count is ${before}, but it had reached ${mark.value.boot}`);
+    throw damageError(directory, `its boot count is ${before}, but it had reached ${mark.value.boot}`);
   }
   const boot = before + 1;
   await store.write([{ type: 'put', key: BOOT_KEY, value: encodeBootCount(boot) }]);
@@ -233,14 +233,14 @@ function parseIdentity(bytes: Uint8Array, directory: string): IdentityFile {
   try {
     json = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes));
   } catch {
-    throw damaged(directory, 'identity.json is not valid JSON');
+    throw damageError(directory, 'identity.json is not valid JSON');
   }
   const version = z.looseObject({ formatVersion: z.number().int() }).safeParse(json);
   if (version.success && version.data.formatVersion > FORMAT_VERSION)
     throw newerFormat(`the data directory ${directory}`, version.data.formatVersion, FORMAT_VERSION);
   const file = identityFileSchema.safeParse(json);
   if (!file.success || file.data.crc32 !== identityCrc(file.data.identity)) {
-    throw damaged(directory, 'the checksum of identity.json is wrong');
+    throw damageError(directory, 'the checksum of identity.json is wrong');
   }
   return file.data;
 }

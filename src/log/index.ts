@@ -1,4 +1,4 @@
-export { damaged } from './damage.ts';
+export { damageError } from './damage.ts';
 export {
   loadIdentity,
   openDataDirectory,

@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
 import type { RaftStorage, Snapshot } from '../../raft/index.ts';
-import { damaged } from './damage.ts';
+import { damageError } from './damage.ts';
 import {
   loadIdentity,
   openDataDirectory,
@@ -85,5 +85,5 @@ async function checkData(storage: RaftStorage, snapshot: Snapshot, directory: st
     crc = crc32(chunk, crc);
   }
   if (offset === snapshot.bytes && crc === snapshot.crc) return;
-  throw damaged(directory, `the checksum of the snapshot at ${snapshot.meta.index} is wrong`);
+  throw damageError(directory, `the checksum of the snapshot at ${snapshot.meta.index} is wrong`);
 }

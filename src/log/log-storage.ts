@@ -10,7 +10,7 @@ import type {
 } from '../../raft/index.ts';
 import type { KeyValueStore, StoreOperation } from '../platform/disk/disk.ts';
 import { CoveredEntries } from './covered-entries.ts';
-import { damaged } from './damage.ts';
+import { damageError } from './damage.ts';
 import { GuardedStore } from './guarded-store.ts';
 import { ENTRIES_END, HARD_STATE_KEY, entryKey } from './keys.ts';
 import { LogTail } from './log-tail.ts';
@@ -282,7 +282,7 @@ export class LogStorage implements RaftStorage {
   }
 
   #damaged(what: string): Error {
-    return damaged(this.#options.directory, what);
+    return damageError(this.#options.directory, what);
   }
 }
 

@@ -43,7 +43,7 @@ export interface ProposerParts {
     Pick<ControlNode, 'nodeId' | 'maxStateBytes' | 'clusterTimeMs' | 'activity' | 'state' | 'readBarrier'>;
   readonly raft: Pick<RaftNode, 'propose'>;
   readonly peers: Pick<PeerCaller, 'call'>;
-  readonly disks: Pick<DiskGuard, 'refusal' | 'lossRefusal'>;
+  readonly disks: Pick<DiskGuard, 'errorIfQuorumLacksSpace' | 'errorIfQuorumLostFiles'>;
 }
 
 /**
@@ -160,8 +160,8 @@ export class Proposer {
    */
   #checkDisks({ type }: Command, inTerm: number | null): void {
     const refusal =
-      (inTerm === null ? this.#disks.lossRefusal() : null) ??
-      (CAN_WAIT.has(type) ? this.#disks.refusal() : null);
+      (inTerm === null ? this.#disks.errorIfQuorumLostFiles() : null) ??
+      (CAN_WAIT.has(type) ? this.#disks.errorIfQuorumLacksSpace() : null);
     if (refusal !== null) throw refusal;
   }
 

@@ -14,7 +14,7 @@ export function eventText(event: string, ofServices = false): string {
   return name.replaceAll('_', ' ');
 }
 
-/** What the time line of the console calls the end of a move, by the event that tells it. */
+/** The console's label for each event that ends a move. */
 export const OUTCOMES: Readonly<Partial<Record<string, 'finished move' | 'given up' | 'failover'>>> = {
   move_finished: 'finished move',
   move_abandoned: 'given up',

@@ -11,7 +11,7 @@ export function followsNodes({ handshake }: Connection): boolean {
 }
 
 /** Sends the list of nodes to a client that has asked for it, and has logged in. Returns a function that ends this. */
-export function followNodes(
+export function sendNodeLists(
   lists: NodeLists | undefined,
   connection: Connection,
   { principal }: Authorization,

@@ -63,8 +63,8 @@ export class Offers extends CostTable {
     }
   }
 
-  /** Returns `ShardCosts.at` for the shard of the position that was read last. */
-  at(b: number): number {
+  /** Returns the cost of putting the current shard on this broker. Call `read` first. */
+  costOn(b: number): number {
     this.#select();
     return this.#problem.costs.at(b);
   }
@@ -74,7 +74,7 @@ export class Offers extends CostTable {
     const s = this.#shard;
     if (this.#hasKnownCosts[s] === 0) {
       const { first, end, broker } = this.#problem.known;
-      for (let each = first[s]!; each < end[s]!; each++) this.#knownCosts[each] = this.at(broker[each]!);
+      for (let each = first[s]!; each < end[s]!; each++) this.#knownCosts[each] = this.costOn(broker[each]!);
       this.#hasKnownCosts[s] = 1;
     }
     return this.#knownCosts[i]!;
@@ -96,7 +96,7 @@ export class Offers extends CostTable {
     const { draft } = this.#rows;
     const from = positions.broker[position]!;
     const own = groupOf[from]!;
-    const staying = this.at(from);
+    const staying = this.costOn(from);
     for (let i = 0, entry = 0; i < this.#groups.length; i++, entry += ENTRIES) {
       const group = this.#groups[i]!;
       const isOpen = (draft[entry] = costs.shift(own, group)) < Infinity;

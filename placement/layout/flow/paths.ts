@@ -281,7 +281,7 @@ export class Paths {
     network.open(r);
     if (major + network.cellStep(r, b, network.count[b]!) !== broker.major[b]) return false;
     if (major !== this.#majorAt(r, b) || minor !== this.#minorAt(b)) return false;
-    return isFree(problem, s, b) && this.#offers.minor[group]! + this.#offers.at(b) === minor;
+    return isFree(problem, s, b) && this.#offers.minor[group]! + this.#offers.costOn(b) === minor;
   }
 
   /** Follows every tight arc of the position. */
@@ -361,7 +361,7 @@ export class Paths {
     const major = this.#offers.major[group]!;
     if (major !== this.#majorAt(r, b) || !isFree(network.problem, network.shardOf[position]!, b))
       return false;
-    const minor = this.#offers.minor[group]! + this.#offers.at(b);
+    const minor = this.#offers.minor[group]! + this.#offers.costOn(b);
     if (minor !== this.#minorAt(b)) return false;
     const cell = network.cell[b]!;
     const from = network.width + network.cellOf[position]!;

@@ -300,7 +300,7 @@ export class Potentials {
       for (let i = 0; i < members.length; i++) {
         const b = members[i]!;
         if (table.compare(b, major, least) > 0 && isFree(problem, s, b))
-          gain = Math.max(gain, this.#relaxArc(table, b, group, offers.at(b)));
+          gain = Math.max(gain, this.#relaxArc(table, b, group, offers.costOn(b)));
       }
       if (table === this.#open) table.survey(group);
     }

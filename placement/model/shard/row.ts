@@ -79,7 +79,7 @@ export function writeStep(
  * Returns the change for a leader that has confirmed the shard, and now serves. Failed copies, and those on brokers that
  * do not serve, leave the in-sync set, because the leader does not wait for them.
  */
-export function confirmed(row: Assignment, serves: (broker: string) => boolean): RowChange {
+export function changeAfterConfirmation(row: Assignment, serves: (broker: string) => boolean): RowChange {
   return { state: 'active', inSync: soundCopies(row).filter(serves) };
 }
 
@@ -102,7 +102,7 @@ export function awaitedCopies(
  * Returns the change for a leader's report that exactly these copies are in sync, or `null` if nothing
  * changes. A move counts as making progress when its destination first comes into sync.
  */
-export function synced(row: Assignment, copies: ReadonlySet<string>, nowMs: number): RowChange | null {
+export function changeAfterSync(row: Assignment, copies: ReadonlySet<string>, nowMs: number): RowChange | null {
   const inSync = row.replicas.filter((id) => copies.has(id));
   if (inSync.length === row.inSync.length && inSync.every((id) => row.inSync.includes(id))) return null;
   const { move } = row;
@@ -115,7 +115,7 @@ export function synced(row: Assignment, copies: ReadonlySet<string>, nowMs: numb
  * another in-sync copy can acknowledge records without it. Otherwise the result is `null`, because the silent
  * copy still has every acknowledged record.
  */
-export function silenced(
+export function changeAfterSilence(
   row: Assignment,
   broker: string,
   acknowledges: (copy: string) => boolean,
@@ -133,6 +133,6 @@ export function withoutCopy({ inSync }: Assignment, broker: string): RowChange {
  * Returns the change for a leader that has registered again with its data. The leader opens the shard at a
  * new epoch, which ends any fence.
  */
-export function reopened({ move }: Assignment): RowChange {
+export function changeAfterReopening({ move }: Assignment): RowChange {
   return { state: 'assigning', move: move?.step === 'fenced' ? { ...move, step: 'staged' } : move };
 }

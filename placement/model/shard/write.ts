@@ -45,7 +45,7 @@ export function refusalOf(
   if (step.expect !== generation) {
     return stale(`${step.shard} is at generation ${generation}, the step was decided for ${step.expect}`);
   }
-  const shape = malformed(step.next) ?? illegalChange(current, step, context);
+  const shape = shapeProblem(step.next) ?? illegalChange(current, step, context);
   if (shape !== null) return { code: 'refused', detail: `${step.shard}: ${shape}` };
   return (
     unmetRequirement(current, step, context) ??
@@ -58,7 +58,7 @@ export function refusalOf(
 }
 
 /** Returns the first inconsistency within a row, or `null`. */
-export function malformed(row: DecidedAssignment & Pick<Assignment, 'home'>): string | null {
+export function shapeProblem(row: DecidedAssignment & Pick<Assignment, 'home'>): string | null {
   const copies = new Set(row.replicas);
   if (copies.size !== row.replicas.length) return 'a broker holds two copies';
   if (!copies.has(row.leader)) return `leader ${row.leader} holds no copy`;

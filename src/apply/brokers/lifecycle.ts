@@ -1,24 +1,4 @@
-import {
-  countDown,
-  dampingAfterCrash,
-  dampingOnReturn,
-  hasFeature,
-  hasWorkerLabel,
-  isServing,
-  MAX_COUNTER,
-  mayRevive,
-  modesOf,
-  overridesOver,
-  policyOfLog,
-  releaseOf,
-  reopened,
-  silenced,
-  withCopyAddress,
-  withDrain,
-  withoutCondition,
-  withoutCopy,
-  type Broker,
-} from '../../../placement/model/index.ts';
+import { changeAfterReopening, changeAfterSilence, countDown, dampingAfterCrash, dampingOnReturn, hasFeature, hasWorkerLabel, isServing, MAX_COUNTER, mayRevive, modesOf, overridesOver, policyOfLog, releaseOf, withCopyAddress, withDrain, withoutCondition, withoutCopy, type Broker } from '../../../placement/model/index.ts';
 import {
   evictionProblem,
   firstOf,
@@ -161,12 +141,12 @@ function* keepCopies(
   const skips = hasFeature(state, 'quickRestarts') ? isUnchanged : undefined;
   for (const row of yield* rowsOn(state, broker, skips)) {
     if (row.leader === broker) {
-      const patch = { ...reopened(row), drained: false, served: servedBefore(row) };
+      const patch = { ...changeAfterReopening(row), drained: false, served: servedBefore(row) };
       rewrite(state, row, patch, { opensEpoch: true });
     } else {
       // An imported move waits for its destination's first registration, which is this one.
       const staged = first && row.move?.to === broker ? { stagedIncarnation: incarnation } : {};
-      rewrite(state, row, { ...restaged(row, broker, incarnation), ...staged, drained: false });
+      rewrite(state, row, { ...patchAfterRestart(row, broker, incarnation), ...staged, drained: false });
     }
     yield;
   }
@@ -175,7 +155,7 @@ function* keepCopies(
 /** Updates the rows of a broker whose store is new or unknown: none of its copies counts as in sync. */
 function* dropCopies(state: ClusterState, broker: string, incarnation: number): Sliced<void> {
   for (const row of yield* rowsOn(state, broker)) {
-    const patch = { ...withoutCopy(row, broker), ...restaged(row, broker, incarnation), drained: false };
+    const patch = { ...withoutCopy(row, broker), ...patchAfterRestart(row, broker, incarnation), drained: false };
     rewrite(state, withCopyAddress(row, broker, null), patch, { keepsLog: (id) => id !== broker });
     yield;
   }
@@ -185,7 +165,7 @@ function* dropCopies(state: ClusterState, broker: string, incarnation: number): 
  * Lets a move to the broker continue with its new incarnation, unless the move is fenced. A fenced move must not make
  * the new incarnation leader.
  */
-function restaged(row: AssignmentRow, broker: string, incarnation: number): RowPatch {
+function patchAfterRestart(row: AssignmentRow, broker: string, incarnation: number): RowPatch {
   return row.move?.to === broker && row.move.step !== 'fenced' ? { stagedIncarnation: incarnation } : {};
 }
 
@@ -251,8 +231,8 @@ export function* silenceCopies(
 ): Sliced<void> {
   const { broker } = command;
   const unheard = new Set(command.unheard);
-  const isServing = servingIn(state);
-  const stays = (id: string): boolean => isServing(id) && state.brokers.get(id)?.shutdown === undefined;
+  const serves = servingIn(state);
+  const stays = (id: string): boolean => serves(id) && state.brokers.get(id)?.shutdown === undefined;
   for (const assignment of yield* rowsOn(state, broker)) {
     // A leader that has not confirmed acknowledges nothing, and may need the copy to compare its log with.
     const isOpening =
@@ -260,10 +240,10 @@ export function* silenceCopies(
       hasFeature(state, 'comparedLeaders') &&
       resourceOf(state, assignment.shard)?.durable === true;
     const acknowledges = (id: string): boolean =>
-      !isOpening && id === assignment.leader && isServing(id) && !unheard.has(id);
+      !isOpening && id === assignment.leader && serves(id) && !unheard.has(id);
     // A copy stays in sync if all brokers of the shard are stopping, so that any of them may lead after their
     // restart.
-    const change = assignment.replicas.some(stays) ? silenced(assignment, broker, acknowledges) : null;
+    const change = assignment.replicas.some(stays) ? changeAfterSilence(assignment, broker, acknowledges) : null;
     if (change !== null) rewrite(state, assignment, change);
     else if (mayStillCopy && !assignment.inSync.includes(broker)) rewrite(state, assignment, {});
     yield;

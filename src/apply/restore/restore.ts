@@ -93,7 +93,7 @@ export function restoredState(old: ClusterState, wallMs: number, source: string)
   for (const row of old.brokers.values())
     state.loadBroker(awaitingRegistration(row, floor, inSync.has(row.id)));
   state.begin(floor, old.timeMs);
-  for (const row of old.assignments.list()) state.putAssignment(reopened(state, row));
+  for (const row of old.assignments.list()) state.putAssignment(rowAfterRestore(state, row));
   const [anyBroker] = [...state.brokers.values()]
     .filter(keepsRecords)
     .map(({ id }) => id)
@@ -137,7 +137,7 @@ function awaitingRegistration(
   return { ...withoutCondition(broker), lifecycle: row.drain ? 'draining' : 'live', downSinceMs: null };
 }
 
-function reopened(state: ClusterState, row: AssignmentRow): Omit<AssignmentRow, 'revision'> {
+function rowAfterRestore(state: ClusterState, row: AssignmentRow): Omit<AssignmentRow, 'revision'> {
   const rule = (waitsForDisks(row) && row.decision?.rule) || RESTORED;
   const waiting = withMeasures(waitingRow(state, { ...row, generation: state.maxGeneration }, rule), row);
   const resource = state.resources.get(splitShard(row.shard).resource);

@@ -8,7 +8,7 @@ const NOT_THE_OWNER = 421;
  * Returns the HTTP response with status 421 that an attempt has returned or thrown, or `null`. `fetch` and axios call the
  * status `status`; `node:http`, undici and got call it `statusCode`. Clients that throw put the response into the error.
  */
-export function misdirected(outcome: unknown): unknown {
+export function misdirectedAnswer(outcome: unknown): unknown {
   const candidates = isError(outcome) ? [fieldOf(outcome, 'response'), outcome] : [outcome];
   const has421 = (each: unknown): boolean =>
     fieldOf(each, 'status') === NOT_THE_OWNER || fieldOf(each, 'statusCode') === NOT_THE_OWNER;

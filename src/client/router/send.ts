@@ -8,7 +8,7 @@ import { deadlineFor } from '../../protocol/index.ts';
 import { mayHaveBegun } from '../begun.ts';
 import { DISCONNECTED, NOT_CONNECTED } from '../connection-errors.ts';
 import type { Owner } from '../owner.ts';
-import { discard, misdirected, ownerInError, ownerInResponse } from './answers.ts';
+import { discard, misdirectedAnswer, ownerInError, ownerInResponse } from './answers.ts';
 import type { RouteWatch } from './route-watch.ts';
 import type { Target } from './routes.ts';
 
@@ -241,7 +241,7 @@ interface Failure {
  * Returns a failure if the attempt has returned or thrown a response with status 421, and otherwise `null`.
  */
 function notTheOwner(outcome: unknown, { leader }: Target): Failure | null {
-  const response = misdirected(outcome);
+  const response = misdirectedAnswer(outcome);
   if (response === null) return null;
   unawaited(discard(response));
   return { why: `${leader} does not serve its shard`, isUncertain: false, owner: ownerInResponse(response) };

@@ -41,7 +41,7 @@ import {
 } from '../../command/index.ts';
 import { parseDocument } from '../../platform/encoding/document.ts';
 import { didYouMean, similar } from '../../platform/text/similar.ts';
-import { givenSettings, invalid, withoutProblem, type Reader } from './reader.ts';
+import { givenSettings, invalid, throwIfProblem, type Reader } from './reader.ts';
 import { checked } from '../parse.ts';
 import { checkAsLive, MANY_READERS, resourcePatchSchema, wantedResourceSchema } from './resources.ts';
 import { brokerSchema, policyPatchSchema, resourceSchema, FILE_VALUES } from '../schema.ts';
@@ -158,7 +158,8 @@ function readEvent(source: Record<string, unknown>, name: string): WhatIfEvent {
 const READERS: Record<ActionName, Reader> = {
   join: (value, name) => {
     const broker = checked(ACTIONS.join, value, name);
-    return { type: 'join', broker: withoutProblem(broker, name, joinProblem(broker)) };
+    throwIfProblem(name, joinProblem(broker));
+    return { type: 'join', broker: broker };
   },
   drain: (value, name) => ({ type: 'drain', broker: checked(id, value, name) }),
   undrain: (value, name) => ({ type: 'undrain', broker: checked(id, value, name) }),
@@ -170,7 +171,8 @@ const READERS: Record<ActionName, Reader> = {
   override: (value, name) => {
     const { id: broker, ...change } = checked(ACTIONS.override, value, name);
     const problem = commandProblem({ type: 'overrideBroker', broker, change });
-    return { type: 'override', broker, change: withoutProblem(change, name, problem) };
+    throwIfProblem(name, problem);
+    return { type: 'override', broker, change: change };
   },
   down: (value, name) => ({ type: 'down', broker: checked(id, value, name) }),
   up: (value, name) => ({ type: 'up', broker: checked(id, value, name) }),
@@ -192,7 +194,8 @@ const READERS: Record<ActionName, Reader> = {
   },
   create: (value, name) => {
     const resource = resourceRow(completeResource(checked(ACTIONS.create, value, name)));
-    return { type: 'create', resource: withoutProblem(resource, name, resourceProblem(resource)) };
+    throwIfProblem(name, resourceProblem(resource));
+    return { type: 'create', resource: resource };
   },
   delete: (value, name) => ({
     type: 'delete',
@@ -208,7 +211,8 @@ const READERS: Record<ActionName, Reader> = {
     const { id: broker, ...given } = checked(ACTIONS.setBroker, value, name);
     const patch = givenSettings(given, name);
     const probe = { ...brokerSchema.parse({ id: broker }), ...patch };
-    return { type: 'setBroker', id: broker, patch: withoutProblem(patch, name, brokerProblem(probe)) };
+    throwIfProblem(name, brokerProblem(probe));
+    return { type: 'setBroker', id: broker, patch: patch };
   },
   setResource: (value, name) => {
     const { kind, name: resource, ...given } = checked(ACTIONS.setResource, value, name);
@@ -224,12 +228,14 @@ const READERS: Record<ActionName, Reader> = {
       labels: patchLabels({}, patch.labels ?? {}),
     };
     const key = resourceKey(probe);
-    return { type: 'setResource', resource: key, patch: withoutProblem(patch, name, resourceProblem(probe)) };
+    throwIfProblem(name, resourceProblem(probe));
+    return { type: 'setResource', resource: key, patch: patch };
   },
   ...MANY_READERS,
   setPolicy: (value, name) => {
     const patch = givenSettings(checked(ACTIONS.setPolicy, value, name), name);
-    return { type: 'setPolicy', patch: withoutProblem(patch, name, policyProblem(patch)) };
+    throwIfProblem(name, policyProblem(patch));
+    return { type: 'setPolicy', patch: patch };
   },
   move: (value, name) => {
     const { shard, to, role, from, replace } = checked(ACTIONS.move, value, name);
@@ -244,7 +250,8 @@ const READERS: Record<ActionName, Reader> = {
   pause: (value, name) => {
     const { forMs, reason, ...given } = checked(ACTIONS.pause, value, name);
     const change = { ...scopeIn(given, name), forMs, reason };
-    return { type: 'pause', ...withoutProblem(change, name, pauseProblem(change)) };
+    throwIfProblem(name, pauseProblem(change));
+    return { type: 'pause', ...change };
   },
   resume: (value, name) => ({
     type: 'pause',
@@ -272,7 +279,8 @@ function beginning(mode: keyof typeof DEFAULT_MODE_MS): Reader {
   return (value, name) => {
     const { id: broker, forMs = DEFAULT_MODE_MS[mode], reason } = checked(modeSchema, value, name);
     const action = { type: 'setMode', broker, mode, forMs, reason } as const;
-    return withoutProblem(action, name, commandProblem(action));
+    throwIfProblem(name, commandProblem(action));
+    return action;
   };
 }
 

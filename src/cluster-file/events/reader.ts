@@ -13,9 +13,8 @@ export function givenSettings<T extends object>(patch: T, name: string): Present
   return given;
 }
 
-export function withoutProblem<T>(value: T, name: string, problem: Problem | null): T {
+export function throwIfProblem(name: string, problem: Problem | null): void {
   if (problem !== null) throw new EvenkeelError(problem.code, `${name}: ${problem.message}`);
-  return value;
 }
 
 export function invalid(name: string, message: string): EvenkeelError {

@@ -17,7 +17,7 @@ import {
   type ResourceCommand,
   type Selection,
 } from '../../command/index.ts';
-import { givenSettings, invalid, withoutProblem, type Reader } from './reader.ts';
+import { givenSettings, invalid, throwIfProblem, type Reader } from './reader.ts';
 import { checked } from '../parse.ts';
 import { FILE_VALUES } from '../schema.ts';
 import { inputSchemas, rowSchema } from '../table-schema.ts';
@@ -64,7 +64,8 @@ export const MANY_READERS: Readonly<Record<ManyType, Reader>> = {
       unchangedSince: null,
     });
     const changes = (rows: WhatIfRows) => computeChanges(rows, commandFor(rows.resources));
-    return withoutProblem({ type: 'apply', changes }, name, commandProblem(commandFor(new Map())));
+    throwIfProblem(name, commandProblem(commandFor(new Map())));
+    return { type: 'apply', changes };
   },
 };
 
@@ -77,11 +78,8 @@ function selectionIn({ kind, selector, all }: z.output<typeof selecting>, name: 
 }
 
 function actionOf(type: ManyType, command: ResourceCommand, name: string): WhatIfAction {
-  return withoutProblem(
-    { type, changes: (rows: WhatIfRows) => computeChanges(rows, command) },
-    name,
-    commandProblem(command),
-  );
+  throwIfProblem(name, commandProblem(command));
+  return { type, changes: (rows: WhatIfRows) => computeChanges(rows, command) };
 }
 
 /** Throws `EventRefused` if a live cluster would refuse this change of one resource, or of the policy. */

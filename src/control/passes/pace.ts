@@ -6,8 +6,8 @@ import type { ControlOptions } from '../options.ts';
 /** How many entries of a pass may be proposed and not yet applied. */
 const ENTRIES_IN_FLIGHT = 4;
 /**
- * Leases are at risk if a quorum round takes more than this fraction of a lease. A heartbeat's whole way
- * takes about three such rounds.
+ * Leases are at risk if a quorum round takes more than this fraction of a lease. A heartbeat needs about three
+ * quorum rounds. At 1/12 of a lease each, that is a quarter of the lease.
  */
 const SLOW_ROUND = 1 / 12;
 

@@ -59,7 +59,7 @@ export class DiskGuard {
   }
 
   /** Returns the reason why no write can succeed any more, or null. */
-  lossRefusal(): EvenkeelError | null {
+  errorIfQuorumLostFiles(): EvenkeelError | null {
     if (this.#canCommit()) return null;
     const lost = [...this.#troubled(hasLostFiles).keys()].sort().join(', ');
     return new EvenkeelError(
@@ -69,7 +69,7 @@ export class DiskGuard {
   }
 
   /** Returns the reason why writes that can wait are refused now, or null. */
-  refusal(): EvenkeelError | null {
+  errorIfQuorumLacksSpace(): EvenkeelError | null {
     const full = this.#troubled(({ nearlyFull }) => nearlyFull);
     if (full.size === 0) return null;
     const { id: self, configuration, progress } = this.#parts.raft.status();

@@ -1,17 +1,6 @@
 import { crc32 } from 'node:zlib';
 import type { Entry } from '../../../raft/index.ts';
-import {
-  damaged,
-  decodeEntry,
-  decodeHardState,
-  ENTRIES_END,
-  entryKey,
-  HARD_STATE_KEY,
-  missingFrom,
-  SNAPSHOT_KEY,
-  type StoredEntry,
-  type UpgradeParts,
-} from '../../log/index.ts';
+import { damageError, decodeEntry, decodeHardState, ENTRIES_END, entryKey, HARD_STATE_KEY, missingFrom, SNAPSHOT_KEY, type StoredEntry, type UpgradeParts } from '../../log/index.ts';
 import { decodeStored } from '../../platform/encoding/msgpack.ts';
 import type { OldSnapshot } from './snapshot.ts';
 
@@ -44,7 +33,7 @@ export async function readOldLog(parts: UpgradeParts): Promise<OldLog> {
   const { store, mark, directory } = parts;
   const stored = await store.get(HARD_STATE_KEY);
   const hardState = stored === null ? { term: 0, votedFor: null, commit: 0 } : decodeHardState(stored);
-  if (hardState === null) throw damaged(directory, 'the checksum of term and vote is wrong');
+  if (hardState === null) throw damageError(directory, 'the checksum of term and vote is wrong');
   const snapshot = await readSnapshot(parts);
   const baseIndex = snapshot?.index ?? 0;
   const entries = await readEntries(parts, baseIndex);
@@ -57,7 +46,7 @@ export async function readOldLog(parts: UpgradeParts): Promise<OldLog> {
       return { term: entry.term, crc };
     },
   });
-  if (missing !== null) throw damaged(directory, missing);
+  if (missing !== null) throw damageError(directory, missing);
   return { snapshot, entries: entries.map(({ entry }) => entry), commit: hardState.commit };
 }
 
@@ -79,7 +68,7 @@ async function readEntries({ store, directory }: UpgradeParts, baseIndex: number
       const stored = decodeEntry(value);
       const previous = entries.at(-1);
       if (stored?.entry.index !== index || (previous !== undefined && stored.previousCrc !== previous.crc))
-        throw damaged(directory, `entry ${index} is missing, or its checksum is wrong`);
+        throw damageError(directory, `entry ${index} is missing, or its checksum is wrong`);
       entries.push(stored);
     }
     if (rows.length < ENTRIES_PER_READ) return entries;
@@ -95,7 +84,7 @@ async function readSnapshot({ store, directory }: UpgradeParts): Promise<StoredS
   if (value === null) return null;
   const record = Buffer.from(value);
   if (record.length < SNAPSHOT_RECORD_BYTES || record.readUInt32BE(0) !== crc32(record.subarray(4)))
-    throw damaged(directory, "the checksum of a snapshot's record is wrong");
+    throw damageError(directory, "the checksum of a snapshot's record is wrong");
   const id = Number(record.readBigUInt64BE(4));
   const index = Number(record.readBigUInt64BE(12));
   const term = Number(record.readBigUInt64BE(20));
@@ -106,7 +95,7 @@ async function readSnapshot({ store, directory }: UpgradeParts): Promise<StoredS
   }
   const data = Buffer.concat(chunks);
   if (data.length !== Number(record.readBigUInt64BE(28)) || crc32(data) !== record.readUInt32BE(40))
-    throw damaged(directory, `the checksum of the snapshot at ${index} is wrong`);
+    throw damageError(directory, `the checksum of the snapshot at ${index} is wrong`);
   return { id, index, term, content: decodeStored(data) as OldSnapshot };
 }
 

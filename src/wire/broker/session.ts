@@ -25,7 +25,7 @@ import type { BrokerRow } from '../../state/index.ts';
 import { withoutSecrets } from '../../platform/text/secrets.ts';
 import { inSeries, type Gate } from '../../platform/semaphore.ts';
 import type { FanOut, WatchFilter } from '../../watch/index.ts';
-import { followNodes, type NodeLists } from '../follow-nodes.ts';
+import { sendNodeLists, type NodeLists } from '../follow-nodes.ts';
 import { GuardedConnection } from '../guarded-connection.ts';
 import { checkWatchStart } from '../watch-start.ts';
 import { CLOSE } from '../../platform/net/close-codes.ts';
@@ -142,7 +142,7 @@ export class BrokerSession {
       this.close(CLOSE.tryLater, 'the broker does not read its responses: connect again');
       return;
     }
-    this.#unfollowNodes ??= followNodes(this.#host.nodeLists, this.#connection, authorization, (list) =>
+    this.#unfollowNodes ??= sendNodeLists(this.#host.nodeLists, this.#connection, authorization, (list) =>
       this.#send({ type: 'nodes', ...list }),
     );
     let envelope: ReturnType<typeof readEnvelope>;

@@ -1,7 +1,7 @@
 import { EvenkeelError } from '../../errors.ts';
 import type { Connection, Route } from '../../platform/net/net.ts';
 import { MAX_RPC_MESSAGE_BYTES, RPC_SUBPROTOCOL } from '../../protocol/index.ts';
-import { followNodes, followsNodes, type NodeLists } from '../follow-nodes.ts';
+import { followsNodes, sendNodeLists, type NodeLists } from '../follow-nodes.ts';
 import { GuardedConnection } from '../guarded-connection.ts';
 import { CLOSE } from '../../platform/net/close-codes.ts';
 import type { Client } from './limits/call-slots.ts';
@@ -65,7 +65,7 @@ export class RpcSockets {
         if (typeof data !== 'string')
           return guarded.close(CLOSE.protocol, 'JSON-RPC messages must be text frames');
         if (outbox.waitingBytes > MAX_UNREAD_BYTES) return guarded.close(CLOSE.tryLater, NOT_READ);
-        unfollow ??= followNodes(this.#nodeLists, connection, authorization, (list) =>
+        unfollow ??= sendNodeLists(this.#nodeLists, connection, authorization, (list) =>
           subscriber.notify('nodes', JSON.stringify(list)),
         );
         client ??= { authorization, subscriber, onOverload: () => guarded.hold(OVERLOAD_HOLD_MS) };

@@ -1,10 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import {
-  malformed,
-  type Assignment,
-  type ClusterFile,
-  type PlacementSnapshot,
-} from '../../../placement/model/index.ts';
+import { shapeProblem, type Assignment, type ClusterFile, type PlacementSnapshot } from '../../../placement/model/index.ts';
 import { simulate, type Phase } from '../../../placement/index.ts';
 import { plan } from '../../../placement/plan/index.ts';
 import { staged } from '../../support/rows.ts';
@@ -93,6 +88,6 @@ describe('when an ephemeral shard that moves a copy gets another leader, the mov
     const step = plan(leaderless(leaders), NO_REPORTS).steps.find(({ shard }) => shard === 'cache:kv/0');
     expect(step).toMatchObject({ step: 'promote', to: leader });
     expect(step?.next.move !== null).toBe(goesOn);
-    expect(malformed(step!.next)).toBeNull();
+    expect(shapeProblem(step!.next)).toBeNull();
   });
 });

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { malformed, resourceKey, splitShard } from '../../../placement/model/index.ts';
+import { resourceKey, shapeProblem, splitShard } from '../../../placement/model/index.ts';
 import type { RowResult } from '../../../src/command/index.ts';
 import type { AssignmentRow, StateView } from '../../../src/state/index.ts';
 import { Harness } from './harness.ts';
@@ -27,7 +27,7 @@ function checkRows(state: StateView): void {
   for (const row of state.assignments.list()) {
     const { shard } = row;
     expect(state.assignments.get(shard)).toBe(row);
-    expect(malformed(row)).toBeNull();
+    expect(shapeProblem(row)).toBeNull();
     expect(row.epoch).toBeLessThanOrEqual(row.generation);
     expect(row.generation).toBeLessThanOrEqual(state.maxGeneration);
     expect(row.revision).toBeLessThanOrEqual(state.revision);

@@ -25,7 +25,7 @@ function proposed(
       onLeadership: () => () => undefined,
       clusterTimeMs: () => 0,
     },
-    disks: { refusal: () => null, lossRefusal: () => null },
+    disks: { errorIfQuorumLacksSpace: () => null, errorIfQuorumLostFiles: () => null },
     raft: { propose: () => expect.unreachable() },
     peers: { call: () => expect.unreachable() },
     ...parts,

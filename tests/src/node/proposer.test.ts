@@ -40,7 +40,7 @@ function proposerOf(
       },
       clusterTimeMs,
     },
-    disks: { refusal, lossRefusal: () => null },
+    disks: { errorIfQuorumLacksSpace: refusal, errorIfQuorumLostFiles: () => null },
     raft: {
       async propose(data, endMs) {
         here.push({ data, deadlineMs: endMs - clock.now() });

@@ -47,7 +47,7 @@ const CAUSES: readonly (readonly [RegExp, string])[] = [
  * Returns the error of a tool, followed by its likely cause.
  * @param hasReached Whether the cluster has answered an earlier call.
  */
-export function explained(result: ToolResult, call: Call, hasReached: boolean): string {
+export function failureText(result: ToolResult, call: Call, hasReached: boolean): string {
   const reason = extractReason(result);
   const timeout = /Timeout|Timed out/.test(reason) ? (hasReached ? BROKER_SILENT : UNREACHABLE) : undefined;
   const cause = missingRight(call, reason) ?? CAUSES.find(([sign]) => sign.test(reason))?.[1] ?? timeout;

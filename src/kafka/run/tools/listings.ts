@@ -5,7 +5,7 @@ import { readTopics } from '../../input/topics.ts';
 import { CallFailure, NO_TOPIC } from '../call-failure.ts';
 import type { ClientOptions, Leniency, Survey } from '../client.ts';
 import { doWithout, isOptional, LISTINGS, type ListingName } from '../listings.ts';
-import { explained, type ToolResult } from './failures.ts';
+import { failureText, type ToolResult } from './failures.ts';
 import { neededRights, type Call } from './rights.ts';
 import { findTools } from './tools.ts';
 
@@ -53,6 +53,6 @@ export async function listWithTools(
 /** Kafka leaves out what its user may not see, and reports no error. */
 function whyUnlisted(result: ToolResult | null, call: Call, hasReached: boolean): string {
   if (result === null) return 'it is not among the tools';
-  if (!result.isOk) return explained(result, call, hasReached);
+  if (!result.isOk) return failureText(result, call, hasReached);
   return call.tool === LISTINGS.topics.tool ? NO_TOPIC : `it has listed nothing. ${neededRights(call)}`;
 }

@@ -1,7 +1,7 @@
 import { EvenkeelError } from '../../../errors.ts';
 import type { NewTopic } from '../../assign.ts';
 import { CallFailure } from '../call-failure.ts';
-import { explained } from './failures.ts';
+import { failureText } from './failures.ts';
 import { MAX_LIST_CHARS, type Tools } from './tools.ts';
 import { readLiveDescribe } from '../../input/describe.ts';
 
@@ -40,7 +40,7 @@ export function topicArguments(
 export async function runTopicCommand(tools: Tools, args: readonly string[]): Promise<void> {
   const result = await tools.run('kafka-topics', args);
   if (!result.isOk || /^Error while executing/m.test(result.stdout))
-    throw new CallFailure(`kafka-topics ${args[0]}`, explained(result, { tool: 'kafka-topics', args }, true));
+    throw new CallFailure(`kafka-topics ${args[0]}`, failureText(result, { tool: 'kafka-topics', args }, true));
 }
 
 /**

@@ -1,14 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import {
-  changed,
-  confirmed,
-  reopened,
-  silenced,
-  synced,
-  withoutCopy,
-  type Move,
-  type Assignment,
-} from '../../../../placement/model/index.ts';
+import { changeAfterConfirmation, changeAfterReopening, changeAfterSilence, changeAfterSync, changed, withoutCopy, type Assignment, type Move } from '../../../../placement/model/index.ts';
 import { assignment, staged } from '../../../support/rows.ts';
 import { joining } from '../../support/scene.ts';
 
@@ -35,27 +26,27 @@ describe("an assignment's row", () => {
   });
 
   it('becomes active once its leader confirms, without the copies on brokers that are down', () => {
-    expect(confirmed(row({ state: 'assigning' }), allBut('b2'))).toEqual({ state: 'active', inSync: ['b1'] });
+    expect(changeAfterConfirmation(row({ state: 'assigning' }), allBut('b2'))).toEqual({ state: 'active', inSync: ['b1'] });
   });
 
   it('takes the in-sync set from its leader, in the order of its replicas', () => {
-    expect(synced(row(), new Set(['b3', 'b1']), 50)).toEqual({ inSync: ['b1', 'b3'], move: null });
-    expect(synced(row(), new Set(['b2', 'b1']), 50)).toBeNull();
+    expect(changeAfterSync(row(), new Set(['b3', 'b1']), 50)).toEqual({ inSync: ['b1', 'b3'], move: null });
+    expect(changeAfterSync(row(), new Set(['b2', 'b1']), 50)).toBeNull();
   });
 
   it('records progress of a move when its destination comes into sync, but not for another copy', () => {
     const moving = row({ move: move() });
-    expect(synced(moving, new Set(['b1', 'b2', 'b3']), 50)?.move?.progressAtMs).toBe(50);
-    expect(synced(moving, new Set(['b1']), 50)?.move?.progressAtMs).toBe(10);
+    expect(changeAfterSync(moving, new Set(['b1', 'b2', 'b3']), 50)?.move?.progressAtMs).toBe(50);
+    expect(changeAfterSync(moving, new Set(['b1']), 50)?.move?.progressAtMs).toBe(10);
   });
 
   it('drops the copy of a silent broker from the in-sync set only if another copy acknowledges without it', () => {
     const leader = (id: string): boolean => id === 'b1';
-    expect(silenced(row(), 'b2', leader)).toEqual({ inSync: ['b1'] });
-    expect(silenced(row(), 'b3', leader)).toBeNull();
-    expect(silenced(row(), 'b1', leader)).toBeNull();
-    expect(silenced(row(), 'b2', () => false)).toBeNull();
-    expect(silenced(row({ inSync: ['b2'] }), 'b2', () => true)).toBeNull();
+    expect(changeAfterSilence(row(), 'b2', leader)).toEqual({ inSync: ['b1'] });
+    expect(changeAfterSilence(row(), 'b3', leader)).toBeNull();
+    expect(changeAfterSilence(row(), 'b1', leader)).toBeNull();
+    expect(changeAfterSilence(row(), 'b2', () => false)).toBeNull();
+    expect(changeAfterSilence(row({ inSync: ['b2'] }), 'b2', () => true)).toBeNull();
   });
 
   it('drops a copy whose store is new from the in-sync set, even the last one', () => {
@@ -63,21 +54,21 @@ describe("an assignment's row", () => {
   });
 
   it('is assigning again, and no longer fenced, once its leader has registered again', () => {
-    expect(reopened(row())).toEqual({ state: 'assigning', move: null });
+    expect(changeAfterReopening(row())).toEqual({ state: 'assigning', move: null });
     const fenced = row({ state: 'draining', move: move({ step: 'fenced' }) });
-    expect(reopened(fenced)).toEqual({ state: 'assigning', move: move() });
+    expect(changeAfterReopening(fenced)).toEqual({ state: 'assigning', move: move() });
   });
 });
 
 it('a report that swaps one copy in sync for another is a change', () => {
-  expect(synced(row(), new Set(['b1', 'b3']), 50)?.inSync).toEqual(['b1', 'b3']);
+  expect(changeAfterSync(row(), new Set(['b1', 'b3']), 50)?.inSync).toEqual(['b1', 'b3']);
 });
 
 it('a move makes no progress by a report about another copy once its destination is in sync', () => {
   const arrived = row({ inSync: ['b1', 'b2', 'b3'], move: move() });
-  expect(synced(arrived, new Set(['b1', 'b3']), 50)?.move?.progressAtMs).toBe(10);
+  expect(changeAfterSync(arrived, new Set(['b1', 'b3']), 50)?.move?.progressAtMs).toBe(10);
 });
 
 it('a copy goes on joining when the leader registers again', () => {
-  expect(reopened(row({ move: joining() })).move).toEqual(joining());
+  expect(changeAfterReopening(row({ move: joining() })).move).toEqual(joining());
 });

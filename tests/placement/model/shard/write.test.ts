@@ -1,18 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import {
-  malformed,
-  malformedAim,
-  MoveSlots,
-  refusalOf,
-  writeStep,
-  type DecidedAssignment,
-  type DecidedStep,
-  type Move,
-  type WriteContext,
-  DEFAULT_POLICY,
-  type Assignment,
-  type Broker,
-} from '../../../../placement/model/index.ts';
+import { DEFAULT_POLICY, malformedAim, MoveSlots, refusalOf, shapeProblem, writeStep, type Assignment, type Broker, type DecidedAssignment, type DecidedStep, type Move, type WriteContext } from '../../../../placement/model/index.ts';
 import { assignment, broker, staged } from '../../../support/rows.ts';
 import { aimAt, DOWN, DRAINING, joining } from '../../support/scene.ts';
 
@@ -99,13 +86,13 @@ describe('malformed', () => {
       /names the leader/,
     ],
   ])('names %s', (_what, over, message) => {
-    expect(malformed(decided(over))).toMatch(message);
+    expect(shapeProblem(decided(over))).toMatch(message);
   });
 
   it('accepts valid rows, even with an empty in-sync set', () => {
-    expect(malformed(decided())).toBeNull();
-    expect(malformed(decided({ inSync: [] }))).toBeNull();
-    expect(malformed(decided({ state: 'draining', move: move({ step: 'fenced' }) }))).toBeNull();
+    expect(shapeProblem(decided())).toBeNull();
+    expect(shapeProblem(decided({ inSync: [] }))).toBeNull();
+    expect(shapeProblem(decided({ state: 'draining', move: move({ step: 'fenced' }) }))).toBeNull();
   });
 });
 
@@ -298,11 +285,11 @@ describe('a row is malformed', () => {
     ['a follower move names the leader', { move: joining({ to: 'b1' }) }],
     ['state draining does not fit step staged', { state: 'draining', move: move() }],
   ])('if %s', (message, over) => {
-    expect(malformed(row(over))).toContain(message);
+    expect(shapeProblem(row(over))).toContain(message);
   });
 
   it('only above four failures, and not for a home that has a copy', () => {
-    expect(malformed(row({ failures: failures('abcd'), home: 'b2' }))).toBeNull();
+    expect(shapeProblem(row({ failures: failures('abcd'), home: 'b2' }))).toBeNull();
   });
 });
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { explained } from '../../../../src/kafka/run/tools/failures.ts';
+import { failureText } from '../../../../src/kafka/run/tools/failures.ts';
 import { missingRight } from '../../../../src/kafka/run/tools/rights.ts';
 
 const CLUSTER = 'ClusterAuthorizationException: Cluster authorization failed.';
@@ -29,7 +29,7 @@ it("a KRaft controller's refusal names the right, and reads the same each time",
   const refusal = (hash: string) => {
     const dump = `Request(processor=0, session=Session@${hash}, ${'buffer=HeapByteBuffer[pos=64], '.repeat(20)}envelope=None)`;
     const stdout = `Error reassigning partition(s):\norders-0: Request ${dump} needs ALTER permission.\n`;
-    return explained(
+    return failureText(
       { isOk: false, stdout, stderr: '' },
       { tool: 'kafka-reassign-partitions', args: ['--execute'] },
       true,

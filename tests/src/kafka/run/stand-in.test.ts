@@ -1,6 +1,6 @@
 // Holds the stand-in to the forms that the tools of Apache Kafka 4.2.1 print, and the run to its reading of their failures.
 import { expect, it } from 'vitest';
-import { explained } from '../../../../src/kafka/run/tools/failures.ts';
+import { failureText } from '../../../../src/kafka/run/tools/failures.ts';
 import { topic } from '../support/clusters.ts';
 import { FakeKafka, FOLLOWER_RATE, LEADER_RATE } from '../support/fake-kafka.ts';
 import { ToolCall } from '../support/fake-tools.ts';
@@ -134,5 +134,5 @@ it.each<[string[], object, stdout: RegExp, stderr: RegExp, said: RegExp]>([
     stdout: expect.stringMatching(stdout),
     stderr: expect.stringMatching(stderr),
   });
-  expect(explained(result, { tool: 'kafka-topics', args: [] }, true)).toMatch(said);
+  expect(failureText(result, { tool: 'kafka-topics', args: [] }, true)).toMatch(said);
 });

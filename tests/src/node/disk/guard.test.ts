@@ -137,18 +137,18 @@ describe("the leader's view of the disks", () => {
     await report(0, 'bc');
     await report(1_000, 'bc');
     await report(2_999, '');
-    expect(guard.refusal()).toMatchObject({ code: 'no_space' });
+    expect(guard.errorIfQuorumLacksSpace()).toMatchObject({ code: 'no_space' });
     await report(1, '');
-    expect(guard.refusal()).toBeNull();
+    expect(guard.errorIfQuorumLacksSpace()).toBeNull();
   });
 
   it('refuses nothing because of slow disks or silent members alone, and counts its own free space', async () => {
     const { a, guard, report } = guarding();
     await report(0, 'b');
-    expect(guard.refusal()).toBeNull();
+    expect(guard.errorIfQuorumLacksSpace()).toBeNull();
     await report(0, 'bc', false);
     a.status.progress = { b: peerOf({ active: false }), c: peerOf({ active: false }) };
-    expect(guard.refusal()).toBeNull();
+    expect(guard.errorIfQuorumLacksSpace()).toBeNull();
   });
 
   it('hands over after exactly two seconds of its own trouble, to a member without any, and again after thirty', async () => {
