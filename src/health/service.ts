@@ -95,7 +95,7 @@ export function serviceChecks(
     name: 'appends',
     ok: false,
     detail: describeCauses(refusing, { brokers: state.brokers, full, cutOff }).join('; '),
-    shards: sum(refusing),
+    shards: countShards(refusing),
     facts: refusing.map(factOf),
   };
   const deploy: Finding = {
@@ -122,11 +122,11 @@ function leadersCheck(counts: readonly CauseCount[], state: Rows): Finding {
   const unserved = among('unserved');
   const unknown = among('unknown');
   const moving = among('starting', 'handing_over');
-  const leaderless = sum(unserved) + sum(moving);
+  const leaderless = countShards(unserved) + countShards(moving);
   const parts = [
     ...(leaderless > 0 ? [`${counted(leaderless, 'shard')} without a serving leader`] : []),
-    ...(moving.length > 0 ? [`${sum(moving)} of them moving to a leader`] : []),
-    ...(unknown.length > 0 ? [`${counted(sum(unknown), 'shard')} may not be served`] : []),
+    ...(moving.length > 0 ? [`${countShards(moving)} of them moving to a leader`] : []),
+    ...(unknown.length > 0 ? [`${counted(countShards(unknown), 'shard')} may not be served`] : []),
     ...describeCauses([...unserved, ...unknown], state),
   ];
   const parked = unserved.find(({ cause }) => cause === 'parked');
@@ -135,10 +135,10 @@ function leadersCheck(counts: readonly CauseCount[], state: Rows): Finding {
     name: 'leaders',
     ok: unserved.length + unknown.length === 0,
     ...(unserved.length === 0 &&
-      unknown.length > 0 && { unknown: true, title: `${counted(sum(unknown), 'shard')} may not be served` }),
+      unknown.length > 0 && { unknown: true, title: `${counted(countShards(unknown), 'shard')} may not be served` }),
     remedy: parked && `evenkeel shard resume ${parked.shard}`,
     detail: parts.join('; ') || `${all} has a serving leader`,
-    shards: sum(unserved.length > 0 ? unserved : unknown),
+    shards: countShards(unserved.length > 0 ? unserved : unknown),
     facts: [...unserved, ...unknown].map(factOf),
   };
 }
@@ -230,7 +230,7 @@ function describeCauses(counts: readonly CauseCount[], state: Advised): string[]
     const subject =
       first.shard +
       (where.length > 0 ? ` (${where.join(', ')})` : '') +
-      (sum(same) > 1 ? `, like ${sum(same) - 1} more${among}` : '');
+      (countShards(same) > 1 ? `, like ${countShards(same) - 1} more${among}` : '');
     return [subject, causeText(first), ADVICE[first.cause]?.(first, state) ?? []].flat().join(': ');
   });
   return firstLines(lines, MAX_LINES);
@@ -240,6 +240,6 @@ function factOf(count: CauseCount): ReturnType<typeof fact> {
   return fact(count.cause, count);
 }
 
-function sum(counts: readonly CauseCount[]): number {
+function countShards(counts: readonly CauseCount[]): number {
   return counts.reduce((all, { shards }) => all + shards, 0);
 }

@@ -1,11 +1,12 @@
 import type { JSX } from 'preact';
 import type { AdminResult } from '../../../src/client/index.ts';
+import { sum } from '../../../src/platform/sum.ts';
 import { isGone, isMissed, isSilent, nounsOf, type BrokerItem } from '../brokers/state.ts';
 import { byFleet } from '../brokers/reads.ts';
 import { href } from '../data/route.ts';
 import { lostText } from '../heat/cells.ts';
 import { Figure } from '../ui/parts.tsx';
-import { capitalized, counted, numberText, sum } from '../ui/text.ts';
+import { capitalized, counted, numberText } from '../ui/text.ts';
 import type { Check } from './verdict.ts';
 
 interface Props {

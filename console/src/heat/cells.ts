@@ -1,9 +1,10 @@
 import type { ShareRole, ShareRow } from '../../../placement/layout/index.ts';
 import { hasDeparted, type Broker } from '../../../placement/model/index.ts';
+import { sum } from '../../../src/platform/sum.ts';
 import { isGone, isWorker, modesOf } from '../brokers/state.ts';
 import { byFleet } from '../brokers/reads.ts';
 import { href } from '../data/route.ts';
-import { compareNames, counted, numberText, shortName, sum } from '../ui/text.ts';
+import { compareNames, counted, numberText, shortName } from '../ui/text.ts';
 
 /** A broker in a heat map. */
 export interface Column {

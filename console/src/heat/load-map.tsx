@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { Broker } from '../../../placement/model/index.ts';
+import { sum } from '../../../src/platform/sum.ts';
 import { bytesText } from '../../../src/platform/text/byte-sizes.ts';
 import { keyHasText } from '../../../src/views/key-search.ts';
 import { LOADS, useBrokers, type Loads as Load } from '../brokers/reads.ts';
@@ -11,7 +12,7 @@ import { USUAL_TOLERANCE } from '../plan/measures.ts';
 import { Loaded } from '../ui/loaded.tsx';
 import { Badge, BrokerLink, Card, Command, Empty, ShardLink } from '../ui/parts.tsx';
 import { Table } from '../ui/table.tsx';
-import { compactText, compareNames, shortName, sum } from '../ui/text.ts';
+import { compactText, compareNames, shortName } from '../ui/text.ts';
 import { columnsOf, lookOf, type HeatRow } from './cells.ts';
 import { HeatTable, Legend } from './heat-table.tsx';
 import { NoResources } from './no-resources.tsx';

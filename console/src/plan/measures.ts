@@ -1,7 +1,7 @@
 // The load and the bytes of each broker, for the two sides of a comparison.
 import type { Broker } from '../../../placement/model/index.ts';
+import { sum } from '../../../src/platform/sum.ts';
 import { isGone } from '../brokers/state.ts';
-import { sum } from '../ui/text.ts';
 
 /** How far from its bound an amount is marked while the policy has no tolerance, in percent. */
 export const USUAL_TOLERANCE = 10;

@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 import { releaseOf } from '../../../placement/model/index.ts';
 import { deployAmong } from '../../../placement/service/index.ts';
+import { sum } from '../../../src/platform/sum.ts';
 import { isHaltedAmong } from '../../../src/views/deploys.ts';
 import { durationText } from '../../../src/views/duration.ts';
 import { isGone, type BrokerItem } from '../brokers/state.ts';
@@ -8,7 +9,6 @@ import { factsOf } from '../health/concerns.ts';
 import { useChecks } from '../health/health.ts';
 import { Bar } from '../plan/progress.tsx';
 import { Badge, Card, Sentence } from '../ui/parts.tsx';
-import { sum } from '../ui/text.ts';
 
 interface Props {
   readonly resource: string;

@@ -1,11 +1,12 @@
 import type { JSX } from 'preact';
 import { releaseOf } from '../../../placement/model/index.ts';
+import { sum } from '../../../src/platform/sum.ts';
 import { countCrashes } from '../../../src/views/crash-counts.ts';
 import { isGone, type BrokerItem } from '../brokers/state.ts';
 import { useChecks } from '../health/health.ts';
 import { Badge, Card } from '../ui/parts.tsx';
 import { Table, type Column } from '../ui/table.tsx';
-import { compareNames, numberText, sum } from '../ui/text.ts';
+import { compareNames, numberText } from '../ui/text.ts';
 
 interface Props {
   readonly resource: string;

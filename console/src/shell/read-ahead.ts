@@ -1,11 +1,11 @@
 // Fetches what the other views begin with, so that they still open once the node is lost.
 import { useEffect } from 'preact/hooks';
+import { sum } from '../../../src/platform/sum.ts';
 import { LEADER_TOTALS } from '../brokers/reads.ts';
 import { lastAnswer, read } from '../data/last-answers.ts';
 import { session } from '../data/session.ts';
 import { pause, useStore } from '../data/store.ts';
 import { PLAN } from '../pages/plan.tsx';
-import { sum } from '../ui/text.ts';
 import { VIEWS } from './views.ts';
 
 /** The view that is open comes first. */

@@ -59,10 +59,6 @@ export function capitalized(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
 
-export function sum(amounts: Iterable<number>): number {
-  return [...amounts].reduce((all, amount) => all + amount, 0);
-}
-
 /** Whether one of the texts contains what somebody has typed, in any letter case. */
 export function hasText(texts: readonly string[], typed: string): boolean {
   const wanted = typed.trim().toLowerCase();

@@ -1,5 +1,6 @@
 import type { Clock } from '../../platform/clock.ts';
 import { ERRORS, EvenkeelError, type ErrorCode } from '../../errors.ts';
+import { isObject } from '../../platform/encoding/is-object.ts';
 import type { Connection, Net } from '../../platform/net/net.ts';
 import { CLOSE } from '../../platform/net/close-codes.ts';
 import { PendingCalls } from '../../platform/pending-calls.ts';
@@ -144,10 +145,6 @@ export function joinFailures(failures: readonly EvenkeelError[]): EvenkeelError 
   if (last === undefined)
     return new EvenkeelError('unreachable', 'the time limit passed before a node could be reached');
   return new EvenkeelError(last.code, failures.map(({ message }) => message).join('; '), last.data);
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null;
 }
 
 function isAnswer(value: unknown): value is AdminAnswer {

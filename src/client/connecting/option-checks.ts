@@ -1,4 +1,5 @@
 import { EvenkeelError } from '../../errors.ts';
+import { isObject } from '../../platform/encoding/is-object.ts';
 import { didYouMean, similar } from '../../platform/text/similar.ts';
 
 /** What the value of an option must be. `undefined` passes unless the option is required. */
@@ -63,10 +64,6 @@ export function checkOptions(owner: string, options: unknown, rules: Readonly<Re
     if (value !== undefined && !accepts(value))
       throw invalid(`${name} must be ${expected}, not ${described(value)}`);
   }
-}
-
-function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 function described(value: unknown): string {

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { isObject } from '../../platform/encoding/is-object.ts';
 import { quote } from '../../platform/text/printable.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { parseDocument } from '../../platform/encoding/document.ts';
@@ -94,8 +95,4 @@ export function withAbsolutePaths(profile: Profile, base: string): Profile {
     if (profile[setting] !== undefined) absolute[setting] = resolve(base, profile[setting]);
   }
   return absolute;
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

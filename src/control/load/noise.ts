@@ -4,7 +4,8 @@
 // Example: 64 shards without a load have each seen between 0 and 5 requests. That is chance, so all get the
 // same load. Later all become three times as busy, and one shard thirty times. That shard is a cohort of its
 // own.
-import { isBeyond, sum, type Span } from './trend.ts';
+import { sum } from '../../platform/sum.ts';
+import { isBeyond, type Span } from './trend.ts';
 
 /**
  * A difference is significant from this many standard errors on. Chance produces such a difference about once

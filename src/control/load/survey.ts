@@ -2,10 +2,11 @@
 import { MAX_LOAD, splitShard } from '../../../placement/model/index.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { inSlices, inTurns, nextTurn } from '../../platform/slices.ts';
+import { sum } from '../../platform/sum.ts';
 import type { AssignmentRow, StateView } from '../../state/index.ts';
 import type { LoadBook } from './book.ts';
 import { estimateMean, Noise, type Sample } from './noise.ts';
-import { isBeyond, LEAST_FACTOR, sum, type Span } from './trend.ts';
+import { isBeyond, LEAST_FACTOR, type Span } from './trend.ts';
 
 /**
  * A load that has changed by this small factor is written along with a larger change elsewhere, so that it

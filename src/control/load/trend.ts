@@ -1,3 +1,5 @@
+import { sum } from '../../platform/sum.ts';
+
 // The reports of one shard's load, as means over spans of several lengths.
 // Example: a shard has 10 a second, and 1,000 more for 30 s in every 5 minutes. Its last eight reports are 10 or 1,010,
 // and say nothing. Its last five blocks of 32 reports are all near 110, so 110 is its load.
@@ -37,10 +39,6 @@ export const SPANS = [LATEST, RECENT, ...LONG];
  */
 const SLOTS = SPANS.map(({ blocks }) => blocks + 1);
 const FIRST_SLOTS = SPANS.map((_, i) => sum(SLOTS.slice(0, i)));
-
-export function sum(values: readonly number[]): number {
-  return values.reduce((total, value) => total + value, 0);
-}
 
 /** Whether all values are above `stored` by the factor, or all are below it by the factor. */
 export function isBeyond(values: readonly number[], stored: number, factor: number): boolean {

@@ -1,6 +1,6 @@
 import type { Clock } from '../../platform/clock.ts';
+import { sleep } from '../../platform/waits.ts';
 import { CallFailure, Refusal } from './call-failure.ts';
-import { sleep } from './sleep.ts';
 
 /** The shortest and the longest pause. */
 const PAUSE_MS = { first: 1_000, longest: 10_000 };

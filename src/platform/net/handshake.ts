@@ -43,9 +43,9 @@ function verified(socket: TLSSocket): Verified | null {
 }
 
 /** Reads the alternative names and the expiry. The subject's common name never counts (RFC 9525, 2). */
-export function describeCertificate({ subjectAltName = '', validTo }: X509Certificate): Certificate {
+export function describeCertificate({ subjectAltName = '', validToDate }: X509Certificate): Certificate {
   const names = [...subjectAltName.matchAll(ALTERNATIVE_NAME)];
   const ofType = (wanted: string): string[] =>
     names.flatMap(([, type, value = '']) => (type === wanted && !value.startsWith('"') ? [value] : []));
-  return { uris: ofType('URI'), dnsNames: ofType('DNS'), expiresAtMs: Date.parse(validTo) };
+  return { uris: ofType('URI'), dnsNames: ofType('DNS'), expiresAtMs: validToDate.getTime() };
 }

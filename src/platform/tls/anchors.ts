@@ -42,7 +42,7 @@ export class TrustAnchors {
    */
   vouchFor(presented: X509Certificate, nowMs: number): boolean {
     const valid = this.#cas.filter(
-      (ca) => Date.parse(ca.validFrom) <= nowMs && nowMs <= Date.parse(ca.validTo),
+      (ca) => ca.validFromDate.getTime() <= nowMs && nowMs <= ca.validToDate.getTime(),
     );
     const unused = new Set<X509Certificate>();
     for (let next = presented.issuerCertificate; next !== undefined; next = next.issuerCertificate)

@@ -76,7 +76,7 @@ export class WatchedKeys implements RotatingKeys {
 
   /** When the certificate in use expires, or one of its issuers if that comes first, in ms since 1970. */
   get expiresAtMs(): number {
-    return Date.parse(this.#loaded.shortest.validTo);
+    return this.#loaded.shortest.validToDate.getTime();
   }
 
   /** Whether the files have changed and do not work. The old keys stay in use then. */
@@ -91,7 +91,7 @@ export class WatchedKeys implements RotatingKeys {
   }
 
   get #ending(): string | null {
-    const lifeMs = this.expiresAtMs - Date.parse(this.#loaded.shortest.validFrom);
+    const lifeMs = this.expiresAtMs - this.#loaded.shortest.validFromDate.getTime();
     const leftMs = this.expiresAtMs - this.#options.clock.wallNow();
     if (leftMs > WARNING_PART * lifeMs) return null;
     const which =
@@ -200,7 +200,7 @@ async function load({ directory, check, logger }: WatchedKeysOptions): Promise<L
 }
 
 function byExpiry(a: X509Certificate, b: X509Certificate): number {
-  return Date.parse(a.validTo) - Date.parse(b.validTo);
+  return a.validToDate.getTime() - b.validToDate.getTime();
 }
 
 /**

@@ -1,8 +1,8 @@
 // Gives the direct calls of a run the patience that Kafka's tools have by themselves.
 import type { Clock } from '../../../platform/clock.ts';
+import { sleep } from '../../../platform/waits.ts';
 import { SLOW_MS } from '../call-failure.ts';
 import type { Workspace } from '../directory/workspace.ts';
-import { sleep } from '../sleep.ts';
 import type { Brokers } from './brokers.ts';
 import { reassignmentsIn } from './describe-topics.ts';
 import { Unanswered } from './outcomes.ts';

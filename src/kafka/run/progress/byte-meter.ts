@@ -1,3 +1,4 @@
+import { sum } from '../../../platform/sum.ts';
 import type { LogDirs } from '../../input/log-dirs.ts';
 import { nameOf, without } from '../../model.ts';
 import type { Move, Step } from '../../steps.ts';
@@ -112,8 +113,4 @@ export class ByteMeter {
  */
 export function sizeOf(move: Move, replicas: LogDirs['replicas']): number {
   return Math.max(...[...move.from, ...move.to].map((id) => replicas.get(id)?.get(nameOf(move)) ?? 0));
-}
-
-function sum(numbers: readonly number[]): number {
-  return numbers.reduce((total, number) => total + number, 0);
 }

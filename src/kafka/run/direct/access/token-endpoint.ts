@@ -6,7 +6,7 @@ import type { ConnectionOptions } from 'node:tls';
 import * as oauth from 'oauth4webapi';
 import type { Clock } from '../../../../platform/clock.ts';
 import { fieldOf, messageOf } from '../../../../platform/thrown.ts';
-import { sleep } from '../../sleep.ts';
+import { sleep } from '../../../../platform/waits.ts';
 import { LoginFailure, type Token } from './oauthbearer.ts';
 
 /** All tries together must end before the 10 s that a connection has for its login. */
