@@ -60,7 +60,7 @@ export function inputKey({ cluster, written, reports }: Pass): string | null {
   if (written.size + unheard.size + unconfirmed.size + (late?.size ?? 0) + (loading?.size ?? 0) > 0)
     return null;
   // The direction of a deploy depends on how long a worker has been stopping.
-  if ([...cluster.brokers.values()].some(({ shutdown }) => shutdown === 'stopping')) return null;
+  if (cluster.brokers.values().some(({ shutdown }) => shutdown === 'stopping')) return null;
   return JSON.stringify([cluster.version, cluster.writes, cluster.facts]);
 }
 

@@ -55,9 +55,9 @@ export interface Basis extends Pick<Cluster, 'brokers' | 'resources'> {
 export function waitsForWorker(cluster: Cluster): boolean {
   const isAway = (row: Broker): boolean =>
     !isServing(row) || row.shutdown !== undefined || isTemporarilyAbsent(row);
-  return [...cluster.brokers.values()].some(
-    (row) => hasWorkerLabel(row.labels) && isAway(row) && cluster.copiesOn(row.id) > 0,
-  );
+  return cluster.brokers
+    .values()
+    .some((row) => hasWorkerLabel(row.labels) && isAway(row) && cluster.copiesOn(row.id) > 0);
 }
 
 /** Whether the current layout has answered every event, and has put nothing off. */
@@ -145,8 +145,8 @@ function listAllCauses(pass: Pass, basis: Basis): Cause[] | null {
     (shard !== undefined && event !== 'leader_needed') || !EVENTS[event].replaces;
   if (!isBasisWritten || noted.some(isVague)) return null;
   const isAnyGone =
-    [...basis.brokers.keys()].some((id) => !brokers.has(id)) ||
-    [...basis.resources.keys()].some((key) => !resources.has(key));
+    basis.brokers.keys().some((id) => !brokers.has(id)) ||
+    basis.resources.keys().some((key) => !resources.has(key));
   if (isAnyGone) return null;
   return [
     ...noted,

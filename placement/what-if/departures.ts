@@ -1,4 +1,18 @@
-import { changeAfterSilence, compareStrings, delaysShutdown, evicted, EvictionCost, evictionUnderWay, isServing, policyInForce, readmitted, withCondition, withoutCondition, type Broker, type DiskHealth } from '../model/index.ts';
+import {
+  changeAfterSilence,
+  compareStrings,
+  delaysShutdown,
+  evicted,
+  EvictionCost,
+  evictionUnderWay,
+  isServing,
+  policyInForce,
+  readmitted,
+  withCondition,
+  withoutCondition,
+  type Broker,
+  type DiskHealth,
+} from '../model/index.ts';
 import type { WhatIfCluster } from './cluster.ts';
 
 /** An event by which a broker stops, is evicted, or reports its disk. */

@@ -1,4 +1,50 @@
-import { admittedFromMs, changeAfterConfirmation, changeAfterReopening, compareShards, countDown, dampingOnReturn, loadEvent, minInSyncProblem, modeRefusal, overridesOver, patched, patchLabels, policyEvent, readmitted, renamed, resourceEvent, resourceId, resourceKey, shardKey, sizeEvent, splitShard, stopsRenamed, tooManyStops, verdictRefusal, withCancellation, withDrain, withFreeId, withMeasures, withMode, withoutCondition, withoutOptional, withOverride, withPause, type Assignment, type Broker, type Measures, type ModeChange, type Override, type PauseChange, type Policy, type Resource, type ResourceSettings, type Scope, type Step, type Stop } from '../model/index.ts';
+import {
+  admittedFromMs,
+  changeAfterConfirmation,
+  changeAfterReopening,
+  compareShards,
+  countDown,
+  dampingOnReturn,
+  loadEvent,
+  minInSyncProblem,
+  modeRefusal,
+  overridesOver,
+  patched,
+  patchLabels,
+  policyEvent,
+  readmitted,
+  renamed,
+  resourceEvent,
+  resourceId,
+  resourceKey,
+  shardKey,
+  sizeEvent,
+  splitShard,
+  stopsRenamed,
+  tooManyStops,
+  verdictRefusal,
+  withCancellation,
+  withDrain,
+  withFreeId,
+  withMeasures,
+  withMode,
+  withoutCondition,
+  withoutOptional,
+  withOverride,
+  withPause,
+  type Assignment,
+  type Broker,
+  type Measures,
+  type ModeChange,
+  type Override,
+  type PauseChange,
+  type Policy,
+  type Resource,
+  type ResourceSettings,
+  type Scope,
+  type Step,
+  type Stop,
+} from '../model/index.ts';
 import {
   operatorCancel,
   operatorCancelAll,
@@ -248,7 +294,10 @@ function up(cluster: WhatIfCluster, id: string): void {
   for (const row of cluster.rowsOn(id)) {
     if (!row.inSync.includes(id)) cluster.arriveAt(row.shard, id, cluster.pass + 2);
     if (row.leader !== id) continue;
-    const opened = { ...changeAfterReopening(row), ...changeAfterConfirmation(row, (other) => cluster.serves(other)) };
+    const opened = {
+      ...changeAfterReopening(row),
+      ...changeAfterConfirmation(row, (other) => cluster.serves(other)),
+    };
     cluster.change(row, opened, { opensEpoch: true });
   }
 }

@@ -91,8 +91,7 @@ export class OutageLog {
     const groups = new Map<string, Outage & { readonly shards: string[] }>();
     for (const { shard, ...span } of spans) {
       const key = [span.harm, span.fromMs, span.untilMs, span.endedBy, 'isQuick' in span].join();
-      const group = groups.get(key) ?? { ...span, shards: [] };
-      groups.set(key, group);
+      const group = groups.getOrInsertComputed(key, () => ({ ...span, shards: [] }));
       group.shards.push(shard);
     }
     return Array.from(groups.values(), (group) => ({

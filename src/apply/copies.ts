@@ -1,5 +1,21 @@
 // Writes what a broker says about its own copies. No such entry removes a copy from a shard, or adds one to `inSync`.
-import { addressOf, canSpare, changeAfterReopening, failureOf, hasFailed, hasFeature, inSyncEvent, isNewAddress, mayHaveLostLog, MOST_TRIES, withCopyAddress, withCopyFacts, withFailure, withoutCopy, type FailedCopy } from '../../placement/model/index.ts';
+import {
+  addressOf,
+  canSpare,
+  changeAfterReopening,
+  failureOf,
+  hasFailed,
+  hasFeature,
+  inSyncEvent,
+  isNewAddress,
+  mayHaveLostLog,
+  MOST_TRIES,
+  withCopyAddress,
+  withCopyFacts,
+  withFailure,
+  withoutCopy,
+  type FailedCopy,
+} from '../../placement/model/index.ts';
 import { MAX_DETAIL_CHARS, MAX_PLACED_STATE_BYTES, type CommandOf } from '../command/index.ts';
 import type { AssignmentRow, ClusterState } from '../state/index.ts';
 import { cut, done, refuse, type Outcome, type Sliced } from './outcome.ts';

@@ -1,4 +1,17 @@
-import { changeAfterConfirmation, changeAfterSync, dampingOnReach, failedOnLeader, hasFailed, hasFeature, hasLapsed, inSyncEvent, isComplete, isFailing, policyOfLog, withCondition } from '../../placement/model/index.ts';
+import {
+  changeAfterConfirmation,
+  changeAfterSync,
+  dampingOnReach,
+  failedOnLeader,
+  hasFailed,
+  hasFeature,
+  hasLapsed,
+  inSyncEvent,
+  isComplete,
+  isFailing,
+  policyOfLog,
+  withCondition,
+} from '../../placement/model/index.ts';
 import type { CommandOf, RowResult } from '../command/index.ts';
 import type { AssignmentRow, ClusterState } from '../state/index.ts';
 import { damp, trustRelease } from './brokers/verdicts.ts';

@@ -41,7 +41,7 @@ export function raiseVersion(state: ClusterState, { to }: CommandOf<'raiseVersio
  */
 export function policyAfterRise(state: ClusterState, to: number): Policy {
   const brings = hasFeature({ clusterVersion: to }, 'balancedTotals') && !hasFeature(state, 'balancedTotals');
-  const isInUse = state.assignments.size > 0 && [...state.brokers.values()].some(({ zone }) => zone !== null);
+  const isInUse = state.assignments.size > 0 && state.brokers.values().some(({ zone }) => zone !== null);
   return brings && isInUse ? policyRow({ ...state.policy, balanceTotals: false }) : state.policy;
 }
 

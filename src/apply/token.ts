@@ -43,5 +43,5 @@ export function useTokens(state: ClusterState, { ids, atMs }: CommandOf<'useToke
 }
 
 function tokenNamed(state: ClusterState, name: string): TokenRow | undefined {
-  return [...state.tokens.values()].find((row) => row.name === name && !row.revoked);
+  return state.tokens.values().find((row) => row.name === name && !row.revoked);
 }

@@ -187,7 +187,7 @@ function findLineage(reports: readonly StoreReport[]): number {
 function checkCovered(file: ClusterFile, found: ReadonlyMap<string, Found>): void {
   const counts = new Map(file.resources.map((resource) => [resourceId(resource), resource.shards]));
   const lacking = [...found].flatMap(([id, { shards }]) => {
-    const least = 1 + [...shards.keys()].reduce((most, number) => Math.max(most, number));
+    const least = 1 + shards.keys().reduce((most, number) => Math.max(most, number));
     return least > (counts.get(id) ?? 0) ? [`${id} (${least} shards or more)`] : [];
   });
   if (lacking.length === 0) return;

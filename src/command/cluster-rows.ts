@@ -1,4 +1,13 @@
-import { isServing, MODES, resourceId, resourceKey, shapeProblem, type Assignment, type Broker, type Resource } from '../../placement/model/index.ts';
+import {
+  isServing,
+  MODES,
+  resourceId,
+  resourceKey,
+  shapeProblem,
+  type Assignment,
+  type Broker,
+  type Resource,
+} from '../../placement/model/index.ts';
 import { ShardMap } from '../state/index.ts';
 import { MAX_BROKERS, MAX_RESOURCES, MAX_SHARDS } from './limits.ts';
 import { parseResource, parseShard, quote } from './names.ts';

@@ -36,7 +36,7 @@ export async function limitedChecks(
     const detail = `unknown until this node follows a Raft leader: ${WITHOUT_QUORUM}`;
     return [note, { name: 'leaders', ok: false, unknown: true, detail }];
   }
-  if (![...state.resources.keys()].some((key) => scope.hasResource(key)))
+  if (!state.resources.keys().some((key) => scope.hasResource(key)))
     return [
       {
         ...note,

@@ -135,7 +135,10 @@ function leadersCheck(counts: readonly CauseCount[], state: Rows): Finding {
     name: 'leaders',
     ok: unserved.length + unknown.length === 0,
     ...(unserved.length === 0 &&
-      unknown.length > 0 && { unknown: true, title: `${counted(countShards(unknown), 'shard')} may not be served` }),
+      unknown.length > 0 && {
+        unknown: true,
+        title: `${counted(countShards(unknown), 'shard')} may not be served`,
+      }),
     remedy: parked && `evenkeel shard resume ${parked.shard}`,
     detail: parts.join('; ') || `${all} has a serving leader`,
     shards: countShards(unserved.length > 0 ? unserved : unknown),

@@ -117,7 +117,7 @@ const runningBelowMinInSync = runningCount(() => {
 /** Counts the shards that have a `minInSync` above 1 and fewer copies in sync, also by resource. */
 export const countBelowMinInSync = perRevision((state, clock) =>
   runningBelowMinInSync(state, clock, ({ byResource }) => ({
-    count: [...byResource.values()].reduce((sum, shards) => sum + shards, 0),
+    count: byResource.values().reduce((sum, shards) => sum + shards, 0),
     byResource: new Map(byResource),
   })),
 );

@@ -46,8 +46,7 @@ export function runningCount<Kept extends Count>(begin: (state: StateView) => Ke
   const runs = new WeakMap<StateView, Run<Kept>>();
   return (state, clock, read) => {
     const rows = rowsOf(state, clock);
-    const run = runs.get(state) ?? { counted: null, idle: Promise.resolve() };
-    runs.set(state, run);
+    const run = runs.getOrInsertComputed(state, () => ({ counted: null, idle: Promise.resolve() }));
     const answer = run.idle.then(async () => {
       const last = run.counted?.rows.pools.policy === rows.pools.policy ? run.counted : null;
       // A count that fails halfway must not be built upon.

@@ -101,7 +101,7 @@ async function sumLoads(
   const ratios = count.ratios();
   const bounds = new Map(ratios?.brokers.map((row) => [row.broker, row]));
   const perShard = (id: string): number => (led.get(id) ?? 0) / (leaderships.get(id) ?? NaN);
-  const coolest = [...leaderships.keys()].reduce((least, id) => Math.min(least, perShard(id)), Infinity);
+  const coolest = leaderships.keys().reduce((least, id) => Math.min(least, perShard(id)), Infinity);
   const isOverloaded = (id: string): boolean =>
     (led.get(id) ?? 0) >= FAR_ABOVE * (bounds.get(id)?.fairShare ?? Infinity) &&
     (perShard(id) > HOTTER * coolest || leaderships.size === 1);

@@ -23,7 +23,7 @@ export function withShares<T>(
 
 /** Computes what the zones cost. A cluster without zones skips the count. */
 export const countZoneFigures = perRevision(async (state, clock): Promise<ZoneFigures> => {
-  const hasZones = [...state.brokers.values()].some(({ zone }) => zone !== null);
+  const hasZones = state.brokers.values().some(({ zone }) => zone !== null);
   return hasZones ? withShares(state, clock, (table) => stepsInSlices(table.zoneFigures(), clock)) : {};
 });
 

@@ -62,8 +62,7 @@ const runningDoubles = runningCount(() => {
  */
 export const findZoneBreaches = perRevision((state, clock): Promise<ZoneBreach[] | null> =>
   runningDoubles(state, clock, async ({ byResource }, rows) => {
-    if ([...rows.resources.values()].every((resource) => strictPolicyOf(resource, rows) === null))
-      return null;
+    if (rows.resources.values().every((resource) => strictPolicyOf(resource, rows) === null)) return null;
     const breaches = new Map<ZonePolicy, ZoneBreach>();
     const broken: { policy: ZonePolicy; first: ZoneBreach['first'] }[] = [];
     await inSlices([...byResource], clock, ([key, doubled]) => {

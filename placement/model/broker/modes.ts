@@ -39,7 +39,7 @@ export function modeRefusal(
   if (forMs === null || brokers.get(broker)?.[mode] !== undefined) return null;
   const isOpen = (other: Broker): boolean =>
     other.id !== broker && isLive(other) && whyNoNewCopies(other) === null;
-  if ([...brokers.values()].some(isOpen)) return null;
+  if (brokers.values().some(isOpen)) return null;
   return `with ${broker} ${MODE_WORDS[mode]}, no broker could take a shard: first start a broker, or end the maintenance, cordon or drain of another`;
 }
 

@@ -102,7 +102,11 @@ export function awaitedCopies(
  * Returns the change for a leader's report that exactly these copies are in sync, or `null` if nothing
  * changes. A move counts as making progress when its destination first comes into sync.
  */
-export function changeAfterSync(row: Assignment, copies: ReadonlySet<string>, nowMs: number): RowChange | null {
+export function changeAfterSync(
+  row: Assignment,
+  copies: ReadonlySet<string>,
+  nowMs: number,
+): RowChange | null {
   const inSync = row.replicas.filter((id) => copies.has(id));
   if (inSync.length === row.inSync.length && inSync.every((id) => row.inSync.includes(id))) return null;
   const { move } = row;

@@ -1,4 +1,24 @@
-import { changeAfterReopening, changeAfterSilence, countDown, dampingAfterCrash, dampingOnReturn, hasFeature, hasWorkerLabel, isServing, MAX_COUNTER, mayRevive, modesOf, overridesOver, policyOfLog, releaseOf, withCopyAddress, withDrain, withoutCondition, withoutCopy, type Broker } from '../../../placement/model/index.ts';
+import {
+  changeAfterReopening,
+  changeAfterSilence,
+  countDown,
+  dampingAfterCrash,
+  dampingOnReturn,
+  hasFeature,
+  hasWorkerLabel,
+  isServing,
+  MAX_COUNTER,
+  mayRevive,
+  modesOf,
+  overridesOver,
+  policyOfLog,
+  releaseOf,
+  withCopyAddress,
+  withDrain,
+  withoutCondition,
+  withoutCopy,
+  type Broker,
+} from '../../../placement/model/index.ts';
 import {
   evictionProblem,
   firstOf,
@@ -155,7 +175,11 @@ function* keepCopies(
 /** Updates the rows of a broker whose store is new or unknown: none of its copies counts as in sync. */
 function* dropCopies(state: ClusterState, broker: string, incarnation: number): Sliced<void> {
   for (const row of yield* rowsOn(state, broker)) {
-    const patch = { ...withoutCopy(row, broker), ...patchAfterRestart(row, broker, incarnation), drained: false };
+    const patch = {
+      ...withoutCopy(row, broker),
+      ...patchAfterRestart(row, broker, incarnation),
+      drained: false,
+    };
     rewrite(state, withCopyAddress(row, broker, null), patch, { keepsLog: (id) => id !== broker });
     yield;
   }
@@ -243,7 +267,9 @@ export function* silenceCopies(
       !isOpening && id === assignment.leader && serves(id) && !unheard.has(id);
     // A copy stays in sync if all brokers of the shard are stopping, so that any of them may lead after their
     // restart.
-    const change = assignment.replicas.some(stays) ? changeAfterSilence(assignment, broker, acknowledges) : null;
+    const change = assignment.replicas.some(stays)
+      ? changeAfterSilence(assignment, broker, acknowledges)
+      : null;
     if (change !== null) rewrite(state, assignment, change);
     else if (mayStillCopy && !assignment.inSync.includes(broker)) rewrite(state, assignment, {});
     yield;

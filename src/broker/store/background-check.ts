@@ -96,7 +96,7 @@ export class BackgroundCheck implements RunningCheck {
 
   #logProgress(): void {
     const { records, clock, log } = this.#options;
-    const recordsLeft = [...records.logs.values()].reduce((sum, each) => sum + each.uncheckedRecords, 0);
+    const recordsLeft = records.logs.values().reduce((sum, each) => sum + each.uncheckedRecords, 0);
     log.info({ recordsLeft }, 'checking older records in the background');
     this.#loggedAtMs = clock.now();
   }

@@ -134,7 +134,7 @@ async function outage(trial: Trial, { first }: Pair): Promise<string | void> {
   for (const { kind, name } of (await trial.admin.call('resource.list')).items)
     await trial.admin.call('resource.alter', { kind, name, exclusive: false });
   await trial.until(() =>
-    [...samples.values()].every((shard) => witness.needsNoLease(shard))
+    samples.values().every((shard) => witness.needsNoLease(shard))
       ? null
       : new Violation('watch', id, 'was sent no changed row'),
   );

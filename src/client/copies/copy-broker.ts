@@ -180,7 +180,7 @@ export class CopyBroker<C extends Copy> {
   readonly #quiesce = (): boolean => {
     this.#isQuiescing = true;
     this.#gate?.drain();
-    return [...this.#copies.values()].every(({ led }) => led?.isIdle ?? true);
+    return this.#copies.values().every(({ led }) => led?.isIdle ?? true);
   };
 
   #createGate(options: GateOptions): Gate {
@@ -313,7 +313,7 @@ export class CopyBroker<C extends Copy> {
 
   /** Returns the copies with records, once each has shown its position or has failed. */
   async #discards(): Promise<DiscardMessage[]> {
-    const isLoading = (): boolean => [...this.#copies.values()].some(({ condition }) => condition.isLoading);
+    const isLoading = (): boolean => this.#copies.values().some(({ condition }) => condition.isLoading);
     for (const copy of this.#copies.values()) copy.wake();
     while (this.#stopping === null && isLoading()) await sleep(this.member.awake, LOADED_POLL_MS);
     return Array.from(this.#copies.values(), ({ asDiscard }) => asDiscard);

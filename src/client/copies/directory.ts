@@ -91,7 +91,7 @@ export class CopyDirectory {
   }
 
   get hasRecords(): boolean {
-    return [...this.entries.values()].some(({ position }) => position.end > 0);
+    return this.entries.values().some(({ position }) => position.end > 0);
   }
 
   /** Adds an empty copy in the lowest free slot. */

@@ -49,8 +49,7 @@ export class FollowerPositions {
   }
 
   noteOffset(copy: string, offset: number): void {
-    const reached = this.#reached.get(copy) ?? { offset, end: 0 };
-    this.#reached.set(copy, reached);
+    const reached = this.#reached.getOrInsertComputed(copy, () => ({ offset, end: 0 }));
     reached.offset = Math.max(reached.offset, offset);
     const covered = this.#samples.findLast((sample) => (sample.offset ?? Infinity) <= reached.offset);
     reached.end = Math.max(reached.end, covered?.end ?? 0);

@@ -52,8 +52,7 @@ function roundedIn(json: string): Rounded {
   for (const [token] of json.matchAll(STRING_OR_NUMBER)) {
     if (token.startsWith('"')) continue;
     const [value, digits] = [Number(token), digitsOf(token)];
-    const first = spellings.get(value) ?? token;
-    spellings.set(value, first);
+    const first = spellings.getOrInsert(value, token);
     // A number that has become 0 could not be told from the zeros that an edit writes.
     if (digitsOf(first) !== digits || (value === 0 && digits !== '')) rounded.set(value, null);
     else if (digits !== digitsOf(String(value)) && !rounded.has(value)) rounded.set(value, token);

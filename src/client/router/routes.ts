@@ -148,9 +148,9 @@ export class Routes {
 
   /** Whether a worker of the resource has registered the key. */
   hasHopKey(hopKey: string, resource: string): boolean {
-    return [...this.#brokers.values()].some(
-      ({ current }) => current?.hopKey === hopKey && current.resources?.has(resource),
-    );
+    return this.#brokers
+      .values()
+      .some(({ current }) => current?.hopKey === hopKey && current.resources?.has(resource));
   }
 
   /** Returns why the shard of a key is not being served normally, as far as the rows show, or `null`. */
@@ -160,9 +160,9 @@ export class Routes {
   }
 
   hasWorkers(resource: string): boolean {
-    return [...this.#brokers.values()].some(
-      ({ current }) => current?.presence === 'up' && current.resources?.has(resource),
-    );
+    return this.#brokers
+      .values()
+      .some(({ current }) => current?.presence === 'up' && current.resources?.has(resource));
   }
 
   /**
@@ -266,7 +266,7 @@ export class Routes {
   }
 
   #table(resource: string): Table {
-    const table = this.#tables.get(resource) ?? {
+    const table = this.#tables.getOrInsertComputed(resource, () => ({
       id: resource,
       shards: 0,
       isExclusive: true,
@@ -276,14 +276,12 @@ export class Routes {
       hints: new Map(),
       copies: this.#namesCopies ? new Map() : null,
       brokers: this.#brokers,
-    };
-    this.#tables.set(resource, table);
+    }));
     return table;
   }
 
   #broker(id: string): { current: Leader | null } {
-    const broker = this.#brokers.get(id) ?? { current: null };
-    this.#brokers.set(id, broker);
+    const broker = this.#brokers.getOrInsertComputed(id, () => ({ current: null }));
     return broker;
   }
 }

@@ -148,7 +148,7 @@ export class WorkerShards<Name extends string, State> {
   get isIdle(): boolean {
     return (
       this.#options.monitor.openOwnerships === 0 &&
-      ![...this.#runners.values()].some((runner) => runner.keepsKeys && runner.hasUnsaved)
+      !this.#runners.values().some((runner) => runner.keepsKeys && runner.hasUnsaved)
     );
   }
 
@@ -194,7 +194,7 @@ export class WorkerShards<Name extends string, State> {
     const { assignments } = this.#options.client.view;
     for (const row of assignments.values()) if (!isFailing(row)) return false;
     for (const { hasWorked } of this.#runners.values()) if (hasWorked) return false;
-    return [...assignments.values()].some(({ failed }) => failed?.on[0] === this.#options.id);
+    return assignments.values().some(({ failed }) => failed?.on[0] === this.#options.id);
   }
 
   /** Whether `stateByKey` has loaded a key for each resource for which it has tried, and for at least one. */
@@ -464,7 +464,7 @@ export class WorkerShards<Name extends string, State> {
     // trial.
     const isNews =
       this.#own?.untried === true
-        ? [...this.#tables.values()].every(({ record }) => record.hasPassed)
+        ? this.#tables.values().every(({ record }) => record.hasPassed)
         : row.failed !== undefined;
     return failing === false && isNews ? { ...reportOf(row), failing } : null;
   }
@@ -546,7 +546,7 @@ export class WorkerShards<Name extends string, State> {
         isInDoubt: () =>
           this.#awaitsCheck ||
           table.keyLoads.isInDoubt ||
-          (this.#saves.isUnproven && [...this.#runners.values()].some(({ hasUnsaved }) => hasUnsaved)),
+          (this.#saves.isUnproven && this.#runners.values().some(({ hasUnsaved }) => hasUnsaved)),
         activateMs,
         handlers,
         monitor,

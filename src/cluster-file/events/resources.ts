@@ -102,7 +102,7 @@ function computeChanges(rows: WhatIfRows, command: ResourceCommand): Map<string,
   const resources = new Map(
     [...rows.resources].map(([key, row]) => [key, { ...row, revision: 0, createdRevision: 0 }]),
   );
-  const shardCount = [...resources.values()].reduce((sum, { shards }) => sum + shards, 0);
+  const shardCount = resources.values().reduce((sum, { shards }) => sum + shards, 0);
   const steps = resourceChanges(
     { brokers: rows.brokers, resources, shardCount, clusterVersion: NEWEST_CLUSTER_VERSION },
     command,

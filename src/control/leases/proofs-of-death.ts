@@ -47,7 +47,7 @@ function isOutlived(state: StateView, liveness: Liveness, dead: BrokerRow): bool
     const row = state.brokers.get(id);
     return id === dead.id || row === undefined || !isServing(row) || liveness.hasOutlived(row, dead);
   };
-  if ([...state.copies.keys()].every(isAccountedFor)) return true;
+  if (state.copies.keys().every(isAccountedFor)) return true;
   for (const shard of state.shardsOn(dead.id)) {
     const { inSync = [] } = state.assignments.get(shard) ?? {};
     if (!inSync.every(isAccountedFor) && state.resources.get(splitShard(shard).resource)?.durable !== false)

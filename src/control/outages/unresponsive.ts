@@ -125,9 +125,9 @@ export class Unresponsive {
     const most = this.#state.brokers.get(suspect.broker)?.disk === 'failed' ? 1 : MOST_MISSES;
     if (suspect.isJudged || suspect.confirm + suspect.drain < most) return false;
     suspect.isJudged = true;
-    const other = [...this.#suspects.values()].find(
-      (each) => each !== suspect && nowMs - each.lastAtMs < MOST_MISSES * this.#periodMs,
-    );
+    const other = this.#suspects
+      .values()
+      .find((each) => each !== suspect && nowMs - each.lastAtMs < MOST_MISSES * this.#periodMs);
     if (!policyInForce(this.#state.policy).evictUnresponsive) suspect.spared = 'evictUnresponsive is off';
     else if (other !== undefined)
       suspect.spared = `${other.broker} is late too, so the cause may lie elsewhere`;

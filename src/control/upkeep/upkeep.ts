@@ -185,9 +185,7 @@ export class BrokerUpkeep {
   #endModes(): void {
     const { brokers, copies, stops, timeMs } = this.#options.node.state;
     const endMs = Math.min(nextModeEndMs(brokers.values()), nextPauseEndMs(stops));
-    const isAnyGone = [...brokers.values()].some(
-      ({ id, downSinceMs }) => downSinceMs !== null && copies.has(id),
-    );
+    const isAnyGone = brokers.values().some(({ id, downSinceMs }) => downSinceMs !== null && copies.has(id));
     if (this.#endingModes.isBusy || (endMs === Infinity && !isAnyGone)) return;
     if (this.#leaderTerm.nowMs() < Math.min(endMs, timeMs + KEEP_TIME_MS)) return;
     this.#endingModes.propose({ type: 'endModes' });

@@ -98,7 +98,7 @@ export class Traffic {
 
   /** Returns the reach of every worker that reports counts. The list is empty unless some worker is `missed`. */
   listReach(nowMs: number): Reach[] {
-    if (![...this.#tallies.values()].some(({ isMissed }) => isMissed)) return [];
+    if (!this.#tallies.values().some(({ isMissed }) => isMissed)) return [];
     return [...this.#tallies].flatMap(([broker, tally]): Reach[] => {
       if (this.#state.brokers.get(broker)?.incarnation !== tally.incarnation) return [];
       const ifReached = isUnreachable(tally, nowMs) ? 'lost' : 'reached';

@@ -53,7 +53,7 @@ export function readPlanJson(text: string, source: string): Steps {
   if (twice !== undefined) throw invalid(`${source} moves ${twice[0]} twice`);
   const byStep = Map.groupBy(moves, ({ step }) => step);
   const names = new Set(steps.map(({ name }) => name));
-  const unlisted = [...byStep.keys()].find((name) => !names.has(name));
+  const unlisted = byStep.keys().find((name) => !names.has(name));
   if (unlisted !== undefined) throw invalid(`${source} has moves of step ${unlisted}, but no such step`);
   return {
     ...rest,

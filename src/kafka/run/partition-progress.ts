@@ -100,9 +100,11 @@ export function isRepair(move: Move, cluster: Cluster): boolean {
 }
 
 function isInSyncAnywhere(id: number, { topics }: Cluster): boolean {
-  return [...topics.values()].some(({ partitions }) =>
-    partitions.some(({ state }) => state?.leader !== null && state?.isr.includes(id)),
-  );
+  return topics
+    .values()
+    .some(({ partitions }) =>
+      partitions.some(({ state }) => state?.leader !== null && state?.isr.includes(id)),
+    );
 }
 
 /** Why a reassignment in flight must not be cancelled, or `null`. */

@@ -10,7 +10,7 @@ export const PLACEMENT_METRICS = [
     'shards',
     'Shards by what their clients see. All are unknown on a node that is out of touch with a quorum',
     ({ node, causes }) => {
-      const shards = [...node.state.resources.values()].reduce((sum, row) => sum + row.shards, 0);
+      const shards = node.state.resources.values().reduce((sum, row) => sum + row.shards, 0);
       return Object.entries(sumConditions(causes, shards)).map(([condition, count]) => [
         { condition },
         count,

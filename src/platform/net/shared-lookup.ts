@@ -31,8 +31,9 @@ export function createSharedLookup(resolve = askSystem): LookupFunction {
   }
 
   function addressesOf(host: string, options: LookupOptions): Promise<LookupAddress[]> {
-    const query = queries.get(host) ?? ask(host, options).finally(() => queries.delete(host));
-    queries.set(host, query);
+    const query = queries.getOrInsertComputed(host, () =>
+      ask(host, options).finally(() => queries.delete(host)),
+    );
     const last = answers.get(host);
     if (last === undefined) return query;
     const late = new Promise<LookupAddress[]>((use) => setTimeout(use, LOOKUP_PATIENCE_MS, last).unref());

@@ -2,7 +2,17 @@ import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import * as z from 'zod';
 import { DEFAULT_LIMITS, newGroup } from '../../../raft/index.ts';
-import { chunkKey, damageError, decodeEntry, encodeChunk, encodeEntry, encodeSnapshotRecord, entryKey, SNAPSHOT_KEY, type UpgradeParts } from '../../log/index.ts';
+import {
+  chunkKey,
+  damageError,
+  decodeEntry,
+  encodeChunk,
+  encodeEntry,
+  encodeSnapshotRecord,
+  entryKey,
+  SNAPSHOT_KEY,
+  type UpgradeParts,
+} from '../../log/index.ts';
 import type { Disk, KeyValueStore } from '../../platform/disk/disk.ts';
 import { decodeStored, encodeStored } from '../../platform/encoding/msgpack.ts';
 import { convertLog } from './convert-log.ts';
@@ -40,7 +50,10 @@ export async function upgradeNodeDirectory(parts: UpgradeParts): Promise<boolean
   const old = await readOldGroup(disk, path);
   if (old === null) {
     if (parts.formatVersion > 1 || !(await hasOldSnapshot(parts))) return false;
-    throw damageError(directory, 'release 0.0.0 wrote it, but its group.json is missing or not of that release');
+    throw damageError(
+      directory,
+      'release 0.0.0 wrote it, but its group.json is missing or not of that release',
+    );
   }
   if (parts.formatVersion === 1) {
     await writeJournal(parts, old);

@@ -1,6 +1,17 @@
 import { crc32 } from 'node:zlib';
 import type { Entry } from '../../../raft/index.ts';
-import { damageError, decodeEntry, decodeHardState, ENTRIES_END, entryKey, HARD_STATE_KEY, missingFrom, SNAPSHOT_KEY, type StoredEntry, type UpgradeParts } from '../../log/index.ts';
+import {
+  damageError,
+  decodeEntry,
+  decodeHardState,
+  ENTRIES_END,
+  entryKey,
+  HARD_STATE_KEY,
+  missingFrom,
+  SNAPSHOT_KEY,
+  type StoredEntry,
+  type UpgradeParts,
+} from '../../log/index.ts';
 import { decodeStored } from '../../platform/encoding/msgpack.ts';
 import type { OldSnapshot } from './snapshot.ts';
 

@@ -44,7 +44,7 @@ export async function conditionsNow(
 /** Returns the field `deploys` of a status, if any is under way. */
 export async function deploysNow(context: RpcContext): Promise<{ deploys?: DeployRow[] }> {
   const { state } = context.node;
-  if (![...state.brokers.values()].some(releaseOf)) return {};
+  if (!state.brokers.values().some(releaseOf)) return {};
   const deploys = listDeploys(
     state.brokers.values(),
     (await leaderHint(context, 'cluster.time')) ?? state.timeMs,

@@ -60,7 +60,7 @@ async function dryRun(
   await context.catchUp();
   await context.admitLarge();
   const { revision, brokers, resources, clusterVersion } = context.node.state;
-  const shardCount = [...resources.values()].reduce((sum, { shards }) => sum + shards, 0);
+  const shardCount = resources.values().reduce((sum, { shards }) => sum + shards, 0);
   const state = { brokers: new Map(brokers), resources: new Map(resources), shardCount, clusterVersion };
   const found =
     commandProblem(command) ??

@@ -1,5 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { shapeProblem, type Assignment, type ClusterFile, type PlacementSnapshot } from '../../../placement/model/index.ts';
+import {
+  shapeProblem,
+  type Assignment,
+  type ClusterFile,
+  type PlacementSnapshot,
+} from '../../../placement/model/index.ts';
 import { simulate, type Phase } from '../../../placement/index.ts';
 import { plan } from '../../../placement/plan/index.ts';
 import { staged } from '../../support/rows.ts';

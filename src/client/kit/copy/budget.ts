@@ -57,8 +57,10 @@ export class CopyBudget {
    * otherwise crowd out the copies.
    */
   reserve(broker: string, bytes: number, onRoom: () => void): number {
-    const destination = this.#destinations.get(broker) ?? { bytes: 0, waiting: new Set() };
-    this.#destinations.set(broker, destination);
+    const destination = this.#destinations.getOrInsertComputed(broker, () => ({
+      bytes: 0,
+      waiting: new Set(),
+    }));
     const reserved = Math.min(Math.max(Math.ceil(bytes), LEAST_BYTES), this.#roomOf(destination));
     if (reserved === 0) destination.waiting.add(onRoom);
     destination.bytes += reserved;

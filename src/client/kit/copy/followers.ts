@@ -51,7 +51,7 @@ export class Followers {
   /** The lowest offset that any copy which is catching up still needs. */
   get needFrom(): number {
     const { clock, log } = this.#leader;
-    if ([...this.#beginning.values()].some((untilMs) => clock.now() < untilMs)) return log.start;
+    if (this.#beginning.values().some((untilMs) => clock.now() < untilMs)) return log.start;
     return Math.min(...Array.from(this.#byBroker.values(), ({ needsFrom }) => needsFrom));
   }
 

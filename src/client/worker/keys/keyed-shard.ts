@@ -64,8 +64,7 @@ export class KeyedShard<Value> implements ShardValues {
   #open(): ShardKeys<Value> {
     if (this.#opened !== null) return this.#opened;
     const place = this.#holder.scope?.host.place ?? this;
-    const keys = this.#host.shards.get(place) ?? new ShardKeys(this.#host, this.#holder);
-    this.#host.shards.set(place, keys);
+    const keys = this.#host.shards.getOrInsertComputed(place, () => new ShardKeys(this.#host, this.#holder));
     keys.open(this.#holder);
     return (this.#opened = keys);
   }

@@ -70,8 +70,9 @@ export function judgeHandlers(
     if (worker === undefined) continue;
     const { shard } = row;
     const { resource } = splitShard(shard);
-    const evidence = evidenceByResource.get(resource) ?? gatherEvidence(facts, failures, resource);
-    evidenceByResource.set(resource, evidence);
+    const evidence = evidenceByResource.getOrInsertComputed(resource, () =>
+      gatherEvidence(facts, failures, resource),
+    );
     const blame = assignBlame(state, row, evidence, atFault.has(worker.id));
     const activationMs = activations.get(shard)?.tookMs ?? 0;
     actOnBlame(blame, { kind: 'experiment', shard, worker, activationMs, worksSinceMs: Infinity }, findings);

@@ -40,7 +40,10 @@ export function topicArguments(
 export async function runTopicCommand(tools: Tools, args: readonly string[]): Promise<void> {
   const result = await tools.run('kafka-topics', args);
   if (!result.isOk || /^Error while executing/m.test(result.stdout))
-    throw new CallFailure(`kafka-topics ${args[0]}`, failureText(result, { tool: 'kafka-topics', args }, true));
+    throw new CallFailure(
+      `kafka-topics ${args[0]}`,
+      failureText(result, { tool: 'kafka-topics', args }, true),
+    );
 }
 
 /**

@@ -1,5 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { changeAfterConfirmation, changeAfterReopening, changeAfterSilence, changeAfterSync, changed, withoutCopy, type Assignment, type Move } from '../../../../placement/model/index.ts';
+import {
+  changeAfterConfirmation,
+  changeAfterReopening,
+  changeAfterSilence,
+  changeAfterSync,
+  changed,
+  withoutCopy,
+  type Assignment,
+  type Move,
+} from '../../../../placement/model/index.ts';
 import { assignment, staged } from '../../../support/rows.ts';
 import { joining } from '../../support/scene.ts';
 
@@ -26,7 +35,10 @@ describe("an assignment's row", () => {
   });
 
   it('becomes active once its leader confirms, without the copies on brokers that are down', () => {
-    expect(changeAfterConfirmation(row({ state: 'assigning' }), allBut('b2'))).toEqual({ state: 'active', inSync: ['b1'] });
+    expect(changeAfterConfirmation(row({ state: 'assigning' }), allBut('b2'))).toEqual({
+      state: 'active',
+      inSync: ['b1'],
+    });
   });
 
   it('takes the in-sync set from its leader, in the order of its replicas', () => {

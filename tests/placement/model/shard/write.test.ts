@@ -1,5 +1,18 @@
 import { describe, expect, it } from 'vitest';
-import { DEFAULT_POLICY, malformedAim, MoveSlots, refusalOf, shapeProblem, writeStep, type Assignment, type Broker, type DecidedAssignment, type DecidedStep, type Move, type WriteContext } from '../../../../placement/model/index.ts';
+import {
+  DEFAULT_POLICY,
+  malformedAim,
+  MoveSlots,
+  refusalOf,
+  shapeProblem,
+  writeStep,
+  type Assignment,
+  type Broker,
+  type DecidedAssignment,
+  type DecidedStep,
+  type Move,
+  type WriteContext,
+} from '../../../../placement/model/index.ts';
 import { assignment, broker, staged } from '../../../support/rows.ts';
 import { aimAt, DOWN, DRAINING, joining } from '../../support/scene.ts';
 
