@@ -34,7 +34,7 @@ export function followerChecks(waits: readonly FollowerWait[] = []): Finding[] {
 /** Names the workers that are far slower than their peers, or fail far more. */
 export function outlierChecks({ state, observed }: Observed, scope?: Pick<Scope, 'hasBroker'>): Finding[] {
   const outliers = findOutliers(state.brokers, observed?.traffic ?? []).filter(
-    ({ broker }) => scope?.hasBroker(state.brokers.get(broker)!) ?? true,
+    ({ broker }) => scope?.hasBroker(state.brokers.get(broker)) ?? true,
   );
   const [first] = outliers;
   if (first === undefined) return [];
