@@ -89,12 +89,8 @@ function collectReleaseTimes(workers: readonly Broker[], nowMs: number): Times[]
   for (const worker of workers) {
     const { registeredAtMs, downSinceMs, shutdown, drain, damping, untried } = worker;
     const release = releaseOf(worker);
-    const times = byRelease.getOrInsertComputed(release, () => ({
-      release,
-      firstJoinMs: Infinity,
-      lastJoinMs: 0,
-      lastStopMs: 0,
-    }));
+    const times = byRelease.get(release) ?? { release, firstJoinMs: Infinity, lastJoinMs: 0, lastStopMs: 0 };
+    byRelease.set(release, times);
     if (shutdown !== undefined || hasDeparted(worker))
       times.lastStopMs = Math.max(times.lastStopMs, downSinceMs ?? nowMs);
     else if (isServing(worker) && !drain && (damping ?? untried) === undefined) {

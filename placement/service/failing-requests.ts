@@ -102,7 +102,7 @@ function sumByRelease(brokers: Iterable<Broker>, traffic: readonly WorkerTraffic
     const own = byWorker.get(worker.id);
     for (const resource of resourcesOf(worker)) {
       const key = `${resource} ${release}`;
-      const sum = releases.getOrInsertComputed(key, () => ({
+      const sum = releases.get(key) ?? {
         resource,
         release,
         sinceMs: Infinity,
@@ -111,7 +111,8 @@ function sumByRelease(brokers: Iterable<Broker>, traffic: readonly WorkerTraffic
         reachable: 0,
         unreachable: 0,
         isDamped: false,
-      }));
+      };
+      releases.set(key, sum);
       sum.sinceMs = Math.min(sum.sinceMs, worker.registeredAtMs);
       sum.isDamped ||= isDampedByHalt(worker);
       if (own === undefined) continue;

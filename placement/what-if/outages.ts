@@ -91,7 +91,8 @@ export class OutageLog {
     const groups = new Map<string, Outage & { readonly shards: string[] }>();
     for (const { shard, ...span } of spans) {
       const key = [span.harm, span.fromMs, span.untilMs, span.endedBy, 'isQuick' in span].join();
-      const group = groups.getOrInsertComputed(key, () => ({ ...span, shards: [] }));
+      const group = groups.get(key) ?? { ...span, shards: [] };
+      groups.set(key, group);
       group.shards.push(shard);
     }
     return Array.from(groups.values(), (group) => ({

@@ -46,7 +46,8 @@ export function runningCount<Kept extends Count>(begin: (state: StateView) => Ke
   const runs = new WeakMap<StateView, Run<Kept>>();
   return (state, clock, read) => {
     const rows = rowsOf(state, clock);
-    const run = runs.getOrInsertComputed(state, () => ({ counted: null, idle: Promise.resolve() }));
+    const run = runs.get(state) ?? { counted: null, idle: Promise.resolve() };
+    runs.set(state, run);
     const answer = run.idle.then(async () => {
       const last = run.counted?.rows.pools.policy === rows.pools.policy ? run.counted : null;
       // A count that fails halfway must not be built upon.
