@@ -1,7 +1,10 @@
 import type { TypicalTimeMessage } from './heartbeat.ts';
 
-/** Without this shift, waits of a millisecond would hide that every second wait lasts two seconds. */
-const SHIFT_MS = 100;
+/**
+ * Without this shift, waits of a millisecond would hide that every second wait lasts two seconds. With a larger one, a few
+ * long polls would make a worker look slow.
+ */
+const SHIFT_MS = 10;
 
 /**
  * Finds the typical length of some waits. That is their geometric mean, after each has been lengthened by `SHIFT_MS`, less

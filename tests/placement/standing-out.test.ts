@@ -151,14 +151,21 @@ it('a long poll hardly moves the typical time', () => {
   const time = new TypicalTime();
   time.add(5, 19);
   time.add(30_000);
-  expect(time.read()).toEqual({ count: 20, typicalMs: 39 });
+  expect(time.read()).toEqual({ count: 20, typicalMs: 12 });
+});
+
+it('the typical time stays short if every fifth request is a long poll', () => {
+  const time = new TypicalTime();
+  time.add(1, 80);
+  time.add(30_000, 20);
+  expect(time.read().typicalMs).toBeLessThan(100);
 });
 
 it('the typical time is long if every second wait is', () => {
   const time = new TypicalTime();
   time.add(1, 50);
   time.add(2_000, 50);
-  expect(time.read()).toEqual({ count: 100, typicalMs: 361 });
+  expect(time.read()).toEqual({ count: 100, typicalMs: 139 });
 });
 
 it('a few slow waits replace many quick ones within half a minute', () => {
