@@ -47,18 +47,17 @@ export function listDeploys(brokers: Iterable<Broker>, nowMs: number): DeployRow
 }
 
 /**
- * Whether a halt holds up the deploy. A halt damps the workers of its release, so the shards then go to an older one. A fix
- * that arrives after them is a deploy of its own.
+ * Whether a halt holds up the deploy. A halt damps the workers of its release, so the shards then go to the oldest one. A fix
+ * is a deploy of its own.
  *
  * @param release The release that gets the shards.
  */
 export function isHaltedAmong(workers: readonly Broker[], release: string): boolean {
   const running = workers.filter(isServing);
-  const firstJoinMs = (of: string): number =>
-    Math.min(...running.filter((worker) => releaseOf(worker) === of).map((worker) => worker.registeredAtMs));
+  const [oldest] = running.toSorted((a, b) => a.registeredAtMs - b.registeredAtMs);
   const isDamped = (worker: Broker): boolean => ['halt', 'haltByKeys'].includes(dampingCause(worker) ?? '');
   const halted = new Set(running.filter(isDamped).map(releaseOf));
-  return halted.values().some((of) => firstJoinMs(of) >= firstJoinMs(release));
+  return halted.has(release) || (halted.size > 0 && releaseOf(oldest) === release);
 }
 
 /** A release that has not served a shard yet. */
