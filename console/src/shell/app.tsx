@@ -100,7 +100,7 @@ function Navigation({
 }
 
 function CurrentView({ at }: { readonly at: Route }): JSX.Element {
-  const [error] = useErrorBoundary(reportError) as [Error | undefined, unknown];
+  const [error] = useErrorBoundary((thrown) => reportError(thrown)) as [Error | undefined, unknown];
   const Show = views().get(at.page)?.show;
   if (error === undefined && Show !== undefined) return <Show {...at} />;
   if (error === undefined && VIEWS.has(at.page))
