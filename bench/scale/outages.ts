@@ -108,8 +108,12 @@ const builds = {
 };
 for (const shards of values.shards.split(',').map(Number)) {
   const runs = new Map(Object.keys(builds).map((name) => [name, [] as Map<string, number>[]]));
-  for (let round = 0; round < Number(values.rounds); round++)
-    for (const [name, build] of Object.entries(builds)) runs.get(name)?.push(await measure(build, shards));
+  const order = Object.entries(builds);
+  for (let round = 0; round < Number(values.rounds); round++) {
+    for (const [name, build] of order) runs.get(name)?.push(await measure(build, shards));
+    // The first run also compiles this process's own code, so the builds take turns at being first.
+    order.push(...order.splice(0, 1));
+  }
   const rowOf = (scene: string): object =>
     Object.fromEntries(
       [...runs].map(([name, all]) => [name, spread(all.map((run) => run.get(scene) ?? NaN))]),
