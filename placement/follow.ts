@@ -1,5 +1,5 @@
 // The last part of every pass: it starts the moves of the layout that stands, and sums the pass up.
-import type { Reasons } from './layout/index.ts';
+import { reasons, type Reasons } from './layout/index.ts';
 import {
   compareShards,
   findHolder,
@@ -13,7 +13,6 @@ import {
 } from './model/index.ts';
 import { collectCauses, type Replanned } from './replan.ts';
 import { reliefMoves } from './service/index.ts';
-import type { Solution } from './solver.ts';
 import {
   decideSettling,
   handOverAll,
@@ -26,6 +25,12 @@ import {
 } from './walk/index.ts';
 
 const NO_FINDINGS: Findings = { waiting: [], unplaceable: [], unspread: [], conflicts: [] };
+
+/** The layout that was adopted or previewed. Both are `null` if it was discarded. */
+export interface Solution {
+  readonly adopted: Replanned | null;
+  readonly preview: Replanned | null;
+}
 
 /** The layout that a pass follows. By default that is the stored one. */
 export interface Course {
@@ -45,6 +50,11 @@ export interface Run extends Pick<Course, 'explainer'> {
   readonly queue: MoveQueue;
   readonly preview: Replanned | null;
   readonly needsLayout: boolean;
+}
+
+/** Returns what explains the moves that are left from the present rows. */
+export function reasonsOf({ cluster, nowMs, reports }: Pass): Reasons {
+  return reasons(cluster.snapshotAt(nowMs), reports.late);
 }
 
 export function followLayout(pass: Pass, { solution, awaited, relieves, findings, explainer }: Course): Run {

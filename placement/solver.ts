@@ -1,6 +1,16 @@
+import { followLayout, reasonsOf, type Course, type Run, type Solution } from './follow.ts';
 import { layout, PLACED, type ComputedLayout, type Reasons } from './layout/index.ts';
-import { awaitsColdStart, inputKey, reusablePreview, vacancyKey, type Memo, type Vacancies } from './memo.ts';
-import { EVENTS, type Cause, type Findings, type PlacementSnapshot } from './model/index.ts';
+import {
+  awaitsColdStart,
+  inputKey,
+  isCurrent,
+  reusablePreview,
+  vacancyKey,
+  type LastLayout,
+  type Memo,
+  type Vacancies,
+} from './memo.ts';
+import { EVENTS, type Cause, type Findings, type PlacementSnapshot, type WaitingRow } from './model/index.ts';
 import { besideCurrent, collectCauses, overlooksLate, replan, type Replanned } from './replan.ts';
 import {
   findServicesAlone,
@@ -12,7 +22,7 @@ import {
   type Basis,
   type ServicesAlone,
 } from './services-alone.ts';
-import { decideSettling, place, type Pass } from './walk/index.ts';
+import { decideSettling, place, vacancies, type Pass } from './walk/index.ts';
 
 /**
  * What becomes of a layout that has been computed.
@@ -22,14 +32,6 @@ import { decideSettling, place, type Pass } from './walk/index.ts';
  * - `discard`: no event is pending, so only the layout's findings are kept.
  */
 type Use = 'adopt' | 'preview' | 'discard';
-
-/** The layout that was adopted or previewed. Both are `null` if it was discarded. */
-export interface Solution {
-  readonly adopted: Replanned | null;
-  readonly preview: Replanned | null;
-  /** Explains the moves. It is absent unless the whole cluster was laid out. */
-  readonly reasons?: Reasons;
-}
 
 /** A layout, and how it came about. */
 interface Candidate {
@@ -46,8 +48,38 @@ interface Candidate {
 
 /** Computes the layouts of one cluster, and remembers the last one. */
 export class Solver {
-  memo: Memo | null = null;
+  memo: Memo | null;
   #basis: Basis | null = null;
+  #reasons: Reasons | null = null;
+
+  /** @param memo What another solver of the same rows remembers. Its preview is not taken over. */
+  constructor(memo: Memo | null = null) {
+    this.memo = memo && { ...memo, previewed: null };
+  }
+
+  /** Computes a layout. Its steps place the new shards, and start its first moves. */
+  layOut(pass: Pass): Run {
+    return this.follow(pass, { solution: this.solve(pass, vacancies(pass)), relieves: false });
+  }
+
+  /** Ends a pass, with the findings and the reasons of the last layout. */
+  follow(pass: Pass, course: Pick<Course, 'solution' | 'relieves'>): Run {
+    const explainer = (): Reasons => (this.#reasons ??= reasonsOf(pass));
+    pass.wakeAt(this.memo?.last.expiresAtMs ?? 0);
+    return followLayout(pass, { ...course, findings: this.memo?.findings, explainer });
+  }
+
+  /** Returns what the last layout has found about a shard, such as that no broker can take it. */
+  findingsOf(shard: string): WaitingRow[] {
+    const { waiting = [], unplaceable = [], unspread = [] } = this.memo?.findings ?? {};
+    return [waiting, unplaceable, unspread].flatMap((rows) => rows.filter((row) => row.shard === shard));
+  }
+
+  /** Frees all that refers to the rows. */
+  forgetRows(): void {
+    this.memo &&= { ...this.memo, previewed: null };
+    this.#reasons = null;
+  }
 
   /** Computes a layout for the rows after the steps of the pass so far, places the new shards, and decides whether the layout is adopted. */
   solve(pass: Pass, vacant: Vacancies): Solution {
@@ -60,11 +92,8 @@ export class Solver {
     const use = decideUse(pass, next, hasGivenLeaders);
     if (use === 'adopt' || isFinal(pass.cluster)) this.#renewBasis(pass, candidate);
     this.memo = remember(pass, vacant, { candidate, next, use, hasGivenLeaders });
-    return {
-      adopted: use === 'adopt' ? next : null,
-      preview: use === 'preview' ? next : null,
-      ...(alone === undefined && !isBesideCurrent && { reasons: made.reasons }),
-    };
+    this.#reasons = alone === undefined && !isBesideCurrent ? made.reasons : null;
+    return { adopted: use === 'adopt' ? next : null, preview: use === 'preview' ? next : null };
   }
 
   /** Leaves the solver without a basis while the streams are owed a whole layout. */
@@ -94,6 +123,10 @@ export class Solver {
       reusablePreview(this.memo, key, pass.nowMs) ?? layout(snapshot, pass.reports, { keepsLeaders });
     return { layout: found, isBesideCurrent: false, keepsLeaders, key };
   }
+}
+
+export function needsLayout(pass: Pass, vacant: Vacancies, last: LastLayout | null): boolean {
+  return last === null || givesLeaders(pass) || isDue(pass) || !isCurrent(last, pass, vacant);
 }
 
 export function givesLeaders({ steps }: Pass): boolean {
@@ -164,7 +197,7 @@ function findingsToReport({ cluster }: Pass, made: ComputedLayout, vacant: Vacan
 }
 
 /** Whether a layout must be written now: none stands, the current one has expired, or the wait for more events is over. */
-export function isDue(pass: Pass): boolean {
+function isDue(pass: Pass): boolean {
   const { layout: current, events } = pass.cluster.facts;
   const dueMs =
     current === null

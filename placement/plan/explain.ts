@@ -35,7 +35,7 @@ export interface Explanation {
 
 /**
  * Explains one shard by the stored layout, without computing another. So `waiting` lacks the findings of a
- * layout, which `Planner.findingsOf` has. Returns `null` if the cluster has no such shard.
+ * layout, which `Solver.findingsOf` has. Returns `null` if the cluster has no such shard.
  *
  * @param nowMs Cluster time, ms.
  */

@@ -3,5 +3,7 @@ export { explainInFile, explainShard, type Explanation } from './explain.ts';
 export type { Run } from '../follow.ts';
 export type { Shown } from '../layout/index.ts';
 export type { LastLayout } from '../memo.ts';
-export type { LayoutProgress } from '../planner.ts';
+export { runWholePass } from '../planner.ts';
+export { Solver } from '../solver.ts';
+export { Walker, type LayoutProgress } from '../walker.ts';
 export { plan, planKnowing, standingPlan } from './plan.ts';

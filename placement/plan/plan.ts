@@ -15,7 +15,9 @@ import {
 } from '../model/index.ts';
 import type { Memo } from '../memo.ts';
 import type { Run } from '../follow.ts';
-import { Planner } from '../planner.ts';
+import { runWholePass } from '../planner.ts';
+import { Solver } from '../solver.ts';
+import { Walker } from '../walker.ts';
 import { Cluster, obstacleTo, Pass, stopWait, type QueuedMove } from '../walk/index.ts';
 import { withAfterMoves } from './after-moves.ts';
 
@@ -52,7 +54,7 @@ export function planCluster(
   measure = measureLevels,
 ): Plan {
   const pass = new Pass(cluster, snapshot.nowMs, reports);
-  return describe(pass, new Planner(cluster).run(pass), snapshot, { measure });
+  return describe(pass, runWholePass(pass), snapshot, { measure });
 }
 
 /**
@@ -67,15 +69,14 @@ export function planKnowing(
   shown: Shown = {},
 ): Plan {
   const pass = new Pass(cluster, nowMs, reports);
-  const planner = new Planner(cluster);
-  if (cluster.facts.events.length === 0) planner.memo = memo;
-  return describe(pass, planner.run(pass), cluster.snapshotAt(nowMs), shown);
+  const solver = new Solver(cluster.facts.events.length === 0 ? memo : null);
+  return describe(pass, runWholePass(pass, solver), cluster.snapshotAt(nowMs), shown);
 }
 
 /** Like `plan`, for the current layout while the next one is computed. */
 export function standingPlan(cluster: Cluster, nowMs: number, reports: Reports, shown: Shown = {}): Plan {
   const pass = new Pass(cluster, nowMs, reports);
-  const run = new Planner(cluster).walk(pass, { last: null });
+  const run = new Walker().walk(pass, { last: null });
   return describe(pass, run, cluster.snapshotAt(nowMs), shown);
 }
 

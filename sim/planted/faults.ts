@@ -1134,7 +1134,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     only: 'slowLayouts',
     edits: [
       {
-        file: 'placement/planner.ts',
+        file: 'placement/walker.ts',
         find: 'startUrgentHandOvers(pass);',
         replace: 'if (!isLayoutLate) startUrgentHandOvers(pass);',
       },

@@ -1,7 +1,7 @@
 // Each layout takes virtual minutes, while workers come and go beside brokers that are being rebalanced.
 import type { LayoutHeader } from '../../placement/model/index.ts';
 import { joinCluster, type Worker } from '../../src/client/index.ts';
-import { InlinePlanner, type PlannerHost } from '../../src/control/index.ts';
+import { InlinePlanner, type OpenPlan, type PlannerHost } from '../../src/control/index.ts';
 import { sleep } from '../../src/platform/waits.ts';
 import { OwnerChecks } from '../checks/owners.ts';
 import { drawSetting, StreamSite } from '../streams/site.ts';
@@ -24,12 +24,14 @@ export function withLateLayouts(
 ): NonNullable<StreamSite['nodes']['planner']> {
   return (state, _feed, clock): PlannerHost => {
     const host = new InlinePlanner(state);
-    const layOut = host.layOut.bind(host);
-    host.layOut = async (input) => {
-      const open = await layOut(input);
+    const call = host.call.bind(host);
+    const late = async (opening: Promise<OpenPlan>): Promise<OpenPlan> => {
+      const open = await opening;
       if (open.summary.decided !== null) await sleep(clock, layoutMs(open.summary.decided.header));
       return open;
     };
+    host.call = (name, input) =>
+      name === 'layOut' ? (late(call('layOut', input)) as never) : call(name, input);
     return host;
   };
 }

@@ -2,9 +2,10 @@ export { Control } from './control.ts';
 export type { ControlLog, ControlOptions } from './options.ts';
 export type { LastPlan } from './passes/results.ts';
 export type { PassStats } from './passes/stats.ts';
-export { summarizePass, type PlanSummary } from './planner/plan-summary.ts';
-export { InlinePlanner, openPlan, takeSnapshot, type OpenPlan, type PlannerHost } from './planner/host.ts';
-export type { PassInput, PlanInput } from './planner/messages.ts';
+export { CALLS, writesOf } from './planner/calls.ts';
+export type { PlanSummary } from './planner/plan-summary.ts';
+export { InlinePlanner, type OpenPlan, type PlannerHost } from './planner/host.ts';
+export { takeSnapshot, type PassInput, type PlanInput } from './planner/input.ts';
 export {
   checkTimings,
   DEFAULT_BROKER_TIMINGS,

@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest';
 import { plan, planKnowing } from '../../placement/plan/index.ts';
-import { Planner } from '../../placement/planner.ts';
-import { Cluster } from '../../placement/walk/index.ts';
+import { runWholePass } from '../../placement/planner.ts';
+import { Solver } from '../../placement/solver.ts';
+import { Cluster, Pass } from '../../placement/walk/index.ts';
 import { cluster, place, racks } from './layout/support.ts';
 import { broker, NO_REPORTS } from './support/rows.ts';
 
@@ -14,9 +15,9 @@ function settled() {
 /** Returns the rows, and what the planner of their passes remembers. */
 function planned() {
   const rows = new Cluster(settled());
-  const planner = new Planner(rows);
-  planner.pass(0, NO_REPORTS);
-  return { rows, memo: structuredClone(planner.memo) };
+  const solver = new Solver();
+  runWholePass(new Pass(rows, 0, NO_REPORTS), solver);
+  return { rows, memo: structuredClone(solver.memo) };
 }
 
 it('repeats the findings of the stored layout, and computes no other', () => {

@@ -6,6 +6,7 @@ import {
   type PendingEvent,
 } from '../../placement/model/index.ts';
 import { Planner } from '../../placement/planner.ts';
+import { Walker } from '../../placement/walker.ts';
 import { Cluster, Pass } from '../../placement/walk/index.ts';
 import { broker, layoutHeader, replicated, resource } from '../support/rows.ts';
 import { brokers, NO_REPORTS, policy, snapshot } from './support/rows.ts';
@@ -238,7 +239,7 @@ it.each([
   const others = Array.from({ length: 199 }, (_, n) => other(n + 1, ['b1', 'b2']));
   const { cluster } = planning({ others });
   cluster.setResource('stream:new', resource('new', shards, { durable: false }));
-  const { result } = new Planner(cluster).walk(new Pass(cluster, 0, NO_REPORTS), {
+  const { result } = new Walker().walk(new Pass(cluster, 0, NO_REPORTS), {
     last: null,
     delay: 'late',
   });

@@ -52,7 +52,10 @@ export async function measureStops(layout: Layout, match: RegExp): Promise<void>
     const endOfWatch = watchLoop();
     await state.become(snapshot);
     const began = performance.now();
-    const { slices, aims, close } = await planner.layOut(() => ({ nowMs: NOW_MS, reports: NO_REPORTS }));
+    const { slices, aims, close } = await planner.call('layOut', () => ({
+      nowMs: NOW_MS,
+      reports: NO_REPORTS,
+    }));
     for await (const _slice of aims) await turn();
     for await (const steps of slices) {
       write(steps);

@@ -125,7 +125,7 @@ export class Layouts {
     const { runner, outages } = this.#parts;
     // A promotion would outdate the layout at once.
     await outages().failover.finishRound();
-    const decision = await this.trouble.watch(runner.decide((input) => host.layOut(input)));
+    const decision = await this.trouble.watch(runner.decide((input) => host.call('layOut', input)));
     const { laidOut, pending } = decision.open.summary;
     if (this.#phase === 'computing') this.#phase = 'writing';
     // The layout places the new shards now, so the passes no longer do.

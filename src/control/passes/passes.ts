@@ -3,7 +3,8 @@ import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import type { Outages } from '../outages/outages.ts';
 import { withFindings } from '../planner/plan-summary.ts';
-import type { PlannerAnswers, PlannerSubjects } from '../planner/questions.ts';
+import type { CallName, InputOf, SubjectOf } from '../planner/calls.ts';
+import type { AnswerOf } from '../planner/host.ts';
 import { Layouts } from './layouts.ts';
 import { PlanReads } from './plan-reads.ts';
 import { PassResults } from './results.ts';
@@ -58,8 +59,8 @@ export class Passes {
   }
 
   /** Returns the answer to an operator's question, from the same input that a pass uses. */
-  ask<K extends keyof PlannerSubjects>(kind: K, subject: PlannerSubjects[K]): Promise<PlannerAnswers[K]> {
-    return this.#options.host.ask(kind, subject, this.#runner.input);
+  ask<Name extends CallName>(name: Name, subject: SubjectOf<Name>): Promise<AnswerOf<Name>> {
+    return this.#options.host.call(name, () => ({ ...this.#runner.input(), subject }) as InputOf<Name>);
   }
 
   close(): void {
@@ -117,7 +118,7 @@ export class Passes {
     let { progress, latest } = layouts;
     const decision = await this.#trouble.watch(
       this.#runner.decide((input) =>
-        this.#options.host.plan(() => {
+        this.#options.host.call('plan', () => {
           ({ progress, latest } = layouts);
           return { ...input(), layouts: progress };
         }),

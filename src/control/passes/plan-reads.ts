@@ -2,7 +2,7 @@ import type { Explanation, Shown } from '../../../placement/plan/index.ts';
 import type { Plan, WaitingRow } from '../../../placement/model/index.ts';
 import type { Postponement } from '../../node/index.ts';
 import { within } from '../../platform/waits.ts';
-import type { PlanInput } from '../planner/messages.ts';
+import type { PlanInput } from '../planner/input.ts';
 import { LAYOUT_PATIENCE_MS, type Layouts } from './layouts.ts';
 import type { LastPlan, PassResults } from './results.ts';
 import type { PassesOptions } from './runner.ts';
@@ -49,7 +49,7 @@ export class PlanReads {
     if (fresh !== null) return { value: fresh };
     const { value: revision, ...delay } = this.#answer(state.revision);
     return {
-      value: { revision, ...(await host.standingPlan(() => ({ ...this.#input(), shown }))) },
+      value: { revision, ...(await host.call('standingPlan', () => ({ ...this.#input(), shown }))) },
       ...delay,
     };
   }
@@ -57,13 +57,14 @@ export class PlanReads {
   /** Explains a shard by the stored layout, and adds what the last layout has found about the shard. */
   async explain(shard: string): Promise<Answer<Explanation | null>> {
     const { host, clock } = this.#options;
+    const input = (): PlanInput & { subject: string } => ({ ...this.#input(), subject: shard });
     // The thread of the layouts has the findings, and may be busy for long.
     const askSolver = (): Promise<readonly WaitingRow[]> =>
-      within(clock, LAYOUT_PATIENCE_MS, host.findingsOf(shard, this.#input), () => []);
+      within(clock, LAYOUT_PATIENCE_MS, host.call('findings', input), () => []);
     const { waiting, unplaceable, unspread } = this.#layouts.latest ?? {};
     const hasFindings = [waiting, unplaceable, unspread].some((rows) => rows !== undefined && rows.size > 0);
     const [explained, findings] = await Promise.all([
-      host.ask('explain', shard, this.#input),
+      host.call('explain', input),
       hasFindings ? this.#layouts.unlessLate(askSolver) : null,
     ]);
     const isNew = ({ reason }: WaitingRow): boolean =>
@@ -84,7 +85,7 @@ export class PlanReads {
     if (shared?.isCurrent() === true && shared.shown.omitRivals === shown.omitRivals) return shared.plan;
     let revision: number | undefined;
     const plan = host
-      .fullPlan(() => {
+      .call('fullPlan', () => {
         revision = state.revision;
         return { ...this.#input(), shown };
       })

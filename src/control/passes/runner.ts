@@ -2,7 +2,7 @@ import type { Reports } from '../../../placement/model/index.ts';
 import type { StateView } from '../../state/index.ts';
 import { generateEntries } from '../placement-rows.ts';
 import type { OpenPlan, PlannerHost } from '../planner/host.ts';
-import type { PlanInput } from '../planner/messages.ts';
+import type { PlanInput } from '../planner/input.ts';
 import { Premises } from './premises.ts';
 import { countLayout } from './stats.ts';
 import { writeEntries, type WriteOptions } from './write.ts';

@@ -1,7 +1,7 @@
 import type { Worker } from 'node:worker_threads';
 import { PendingCalls } from '../../platform/pending-calls.ts';
 import { asError } from '../../platform/thrown.ts';
-import type { FromPlanner, PlannerCall, PlannerCalls, StatePart, ToPlanner } from './messages.ts';
+import type { FromPlanner, PlannerCall, StatePart, ToPlanner } from './messages.ts';
 import { packAssignments } from './packed.ts';
 
 export interface PlannerLinkEvents {
@@ -43,14 +43,9 @@ export class PlannerLink {
     this.#post({ type: 'part', part: { ...part, assignments: packAssignments(part.assignments) } });
   }
 
-  ask<K extends keyof PlannerCalls>(
-    call: K,
-    params: PlannerCalls[K]['params'],
-  ): Promise<PlannerCalls[K]['answer']> {
+  ask<Answer>(call: PlannerCall): Promise<Answer> {
     if (this.#ended !== null) return Promise.reject(this.#ended);
-    const send = (id: number): void =>
-      this.#post({ type: 'call', id, call: { call, params } as PlannerCall });
-    return this.#pending.start(call, send);
+    return this.#pending.start(call.call, (id) => this.#post({ type: 'call', id, call }));
   }
 
   /** Ends the thread. Open and later calls reject with this error. */

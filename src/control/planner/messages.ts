@@ -1,15 +1,7 @@
-import type { LayoutProgress, Shown } from '../../../placement/plan/index.ts';
-import type {
-  AimRow,
-  Assignment,
-  Broker,
-  Plan,
-  Reports,
-  Resource,
-  WaitingRow,
-} from '../../../placement/model/index.ts';
+import type { AimRow, Assignment, Broker, Plan, Resource } from '../../../placement/model/index.ts';
 import type { Facts } from '../../../placement/walk/index.ts';
-import type { PlannerQuestion } from './questions.ts';
+import type { CallName } from './calls.ts';
+import type { PlanInput } from './input.ts';
 import type { PlanSummary } from './plan-summary.ts';
 
 /**
@@ -24,20 +16,6 @@ export const ROWS_PER_MESSAGE = 1_000;
 export const STEPS_PER_MESSAGE = 250;
 /** The most counts of `Levels.leaders` in one message. A message always has at least one resource. */
 export const COUNTS_PER_MESSAGE = 5_000;
-
-/** A planner's input besides the state. */
-export interface PlanInput {
-  /** Only a plan that is shown reads it. */
-  readonly shown?: Shown;
-  /** Cluster time, whole ms. */
-  readonly nowMs: number;
-  readonly reports: Reports;
-}
-
-/** The input of a pass. */
-export interface PassInput extends PlanInput {
-  readonly layouts: LayoutProgress;
-}
 
 /** The lists of a plan that grow with the cluster. Each list is read once, in slices, from its start. */
 export interface PlanLists extends Pick<
@@ -54,12 +32,13 @@ export interface PlanRest extends Omit<Plan, keyof PlanLists | 'levels'> {
   readonly levels: Omit<Plan['levels'], 'leaders'>;
 }
 
-interface DecidedPlan {
+/** The thread keeps the lists of a plan under the plan's number, until they are read or until the next plan of the same kind. */
+export interface DecidedPlan {
   readonly plan: number;
   readonly summary: PlanSummary;
 }
 
-interface ShownPlan {
+export interface ShownPlan {
   readonly plan: number;
   readonly rest: PlanRest;
 }
@@ -79,36 +58,15 @@ export interface StatePart {
 /** A `StatePart` on its way to the thread, with its assignments packed by `packAssignments`. */
 export type PackedPart = Omit<StatePart, 'assignments'> & { readonly assignments: string };
 
-/** The planner's input besides the rows. */
-export interface PlannerFacts<Input = PlanInput> {
-  readonly input: Input;
-  readonly facts: Facts;
+/** The next rows of a plan's list, and the number of rows that remain. Steps are sent as `PackedSteps`. */
+export interface Slice {
+  readonly rows: unknown;
+  readonly left: number;
 }
 
-/**
- * The calls that the planner's thread serves, with their params and answers. The thread keeps the lists of a
- * plan under the plan's number, until they are read or until the next plan of the same kind.
- */
-export interface PlannerCalls {
-  plan: { params: PlannerFacts<PassInput>; answer: DecidedPlan };
-  layOut: { params: PlannerFacts; answer: DecidedPlan };
-  fullPlan: { params: PlannerFacts; answer: ShownPlan };
-  standingPlan: { params: PlannerFacts; answer: ShownPlan };
-  question: { params: PlannerFacts & { readonly question: PlannerQuestion }; answer: unknown };
-  findings: { params: { readonly shard: string }; answer: readonly WaitingRow[] };
-  /**
-   * Takes the next rows of a plan's list. `left` is the number of rows that remain. Steps are sent as
-   * `PackedSteps`.
-   */
-  rows: {
-    params: { readonly plan: number; readonly list: keyof PlanLists };
-    answer: { readonly rows: unknown; readonly left: number };
-  };
-}
-
-export type PlannerCall = {
-  [K in keyof PlannerCalls]: { readonly call: K; readonly params: PlannerCalls[K]['params'] };
-}[keyof PlannerCalls];
+export type PlannerCall =
+  | { readonly call: CallName; readonly params: { readonly input: PlanInput; readonly facts: Facts } }
+  | { readonly call: 'rows'; readonly params: { readonly plan: number; readonly list: keyof PlanLists } };
 
 export type ToPlanner =
   /** Empties the copy of the state, and frees its memory. The planner still remembers its last layout. */

@@ -1,6 +1,6 @@
 import type { Worker } from 'node:worker_threads';
 import type { Clock } from '../../platform/clock.ts';
-import type { Plan, WaitingRow } from '../../../placement/model/index.ts';
+import type { Plan } from '../../../placement/model/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { StateView } from '../../state/index.ts';
 import type { ChangeFeed } from '../../watch/index.ts';
@@ -8,10 +8,11 @@ import { unawaited } from '../../platform/unawaited.ts';
 import type { ControlLog } from '../options.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { nextTurn } from '../../platform/slices.ts';
-import { factsOf, InlinePlanner, type OpenPlan, type PlannerHost } from './host.ts';
-import { makeQuestion, type PlannerAnswers, type PlannerSubjects } from './questions.ts';
+import type { CallName, InputOf } from './calls.ts';
+import { InlinePlanner, type AnswerOf, type OpenPlan, type PlannerHost } from './host.ts';
+import { factsOf, type PlanInput } from './input.ts';
 import { PlannerLink } from './link.ts';
-import type { PassInput, PlanInput, PlanLists, PlannerCalls, PlannerFacts } from './messages.ts';
+import type { DecidedPlan, PlanLists, ShownPlan, Slice } from './messages.ts';
 import { unpackSteps, type PackedSteps } from './packed.ts';
 import { spawnPlanner } from './thread.ts';
 import { StateFeeder } from './state-feeder.ts';
@@ -87,57 +88,8 @@ export class WorkerPlanner implements PlannerHost {
     if (this.#successor === null && !this.#isOnDemand) this.#prepareThread();
   }
 
-  // A pass and a layout go ahead of the waiting questions, because each question may visit every shard.
-  async plan(input: () => PassInput): Promise<OpenPlan> {
-    if (this.#successor !== null) return this.#successor.plan(input);
-    return this.#queue(
-      input,
-      async (link, facts) => this.#open(link, await link.ask('plan', facts)),
-      'first',
-    );
-  }
-
-  /** The job lasts until the plan is closed, because a further layout would keep the thread from sending this one. */
-  async layOut(input: () => PlanInput): Promise<OpenPlan> {
-    if (this.#successor !== null) return this.#successor.layOut(input);
-    const { promise: opened, resolve, reject } = Promise.withResolvers<OpenPlan>();
-    const work = async (link: PlannerLink, facts: PlannerFacts): Promise<void> => {
-      const open = this.#open(link, await link.ask('layOut', facts));
-      await new Promise<void>((close) => resolve({ ...open, close }));
-    };
-    this.#queue(input, work, 'first').catch(reject);
-    return opened;
-  }
-
-  async fullPlan(input: () => PlanInput): Promise<Plan> {
-    if (this.#successor !== null) return this.#successor.fullPlan(input);
-    return this.#queue(input, async (link, facts) => this.#readAll(link, await link.ask('fullPlan', facts)));
-  }
-
-  async standingPlan(input: () => PlanInput): Promise<Plan> {
-    if (this.#successor !== null) return this.#successor.standingPlan(input);
-    return this.#queue(input, async (link, facts) =>
-      this.#readAll(link, await link.ask('standingPlan', facts)),
-    );
-  }
-
-  async ask<K extends keyof PlannerSubjects>(
-    kind: K,
-    subject: PlannerSubjects[K],
-    input: () => PlanInput,
-  ): Promise<PlannerAnswers[K]> {
-    if (this.#successor !== null) return this.#successor.ask(kind, subject, input);
-    const question = makeQuestion(kind, subject);
-    return this.#queue(
-      input,
-      (link, facts) => link.ask('question', { ...facts, question }) as Promise<PlannerAnswers[K]>,
-    );
-  }
-
-  async findingsOf(shard: string, input: () => PlanInput): Promise<readonly WaitingRow[]> {
-    if (this.#successor !== null) return this.#successor.findingsOf(shard, input);
-    // The findings need no rows, so they skip the queue.
-    return this.#link?.ask('findings', { shard }) ?? [];
+  async call<Name extends CallName>(name: Name, input: () => InputOf<Name>): Promise<AnswerOf<Name>> {
+    return this.#successor?.call(name, input) ?? (this.#callThread(name, input) as Promise<AnswerOf<Name>>);
   }
 
   /** Ends the thread with its copy of the state. The next leader term starts a new one. */
@@ -152,6 +104,34 @@ export class WorkerPlanner implements PlannerHost {
   async close(): Promise<void> {
     this.stop();
     await this.#ended;
+  }
+
+  #callThread(name: CallName, input: () => PlanInput): Promise<unknown> {
+    const ask = <Answer>(link: PlannerLink): Promise<Answer> =>
+      link.ask({ call: name, params: { input: input(), facts: factsOf(this.#state) } });
+    switch (name) {
+      // A pass and a layout go ahead of the waiting questions, because each question may visit every shard.
+      case 'plan':
+        return this.#queue(async (link) => this.#open(link, await ask(link)), 'first');
+      case 'layOut': {
+        // The job lasts until the plan is closed, because a further layout would keep the thread from sending this one.
+        const { promise: opened, resolve, reject } = Promise.withResolvers<OpenPlan>();
+        const work = async (link: PlannerLink): Promise<void> => {
+          const open = this.#open(link, await ask(link));
+          await new Promise<void>((close) => resolve({ ...open, close }));
+        };
+        this.#queue(work, 'first').catch(reject);
+        return opened;
+      }
+      case 'fullPlan':
+      case 'standingPlan':
+        return this.#queue(async (link) => this.#readAll(link, await ask(link)));
+      // The findings need no rows, so they skip the queue.
+      case 'findings':
+        return this.#link === null ? Promise.resolve([]) : ask(this.#link);
+      default:
+        return this.#queue(ask);
+    }
   }
 
   /** Starts the thread and the feed of its rows, unless they run. */
@@ -178,11 +158,7 @@ export class WorkerPlanner implements PlannerHost {
   }
 
   /** Runs `work` once the thread's copy of the state is current and the jobs ahead of it are done. */
-  #queue<Input, T>(
-    input: () => Input,
-    work: (link: PlannerLink, facts: PlannerFacts<Input>) => Promise<T>,
-    turn: 'first' | 'last' = 'last',
-  ): Promise<T> {
+  #queue<T>(work: (link: PlannerLink) => Promise<T>, turn: 'first' | 'last' = 'last'): Promise<T> {
     return new Promise((resolve, reject) => {
       if (!this.#isLeading) {
         reject(
@@ -190,13 +166,7 @@ export class WorkerPlanner implements PlannerHost {
         );
         return;
       }
-      const run = async (link: PlannerLink): Promise<void> => {
-        try {
-          resolve(await work(link, { input: input(), facts: factsOf(this.#state) }));
-        } catch (error) {
-          reject(error);
-        }
-      };
+      const run = (link: PlannerLink): Promise<void> => Promise.try(work, link).then(resolve, reject);
       if (turn === 'first') this.#jobs.unshift({ run, reject });
       else this.#jobs.push({ run, reject });
       this.#prepareThread();
@@ -241,11 +211,11 @@ export class WorkerPlanner implements PlannerHost {
     this.#pump();
   }
 
-  #open(link: PlannerLink, { plan: id, summary }: PlannerCalls['plan']['answer']): OpenPlan {
+  #open(link: PlannerLink, { plan: id, summary }: DecidedPlan): OpenPlan {
     return { summary, slices: this.#read(link, id, 'steps'), aims: this.#read(link, id, 'aims') };
   }
 
-  async #readAll(link: PlannerLink, { plan: id, rest }: PlannerCalls['fullPlan']['answer']): Promise<Plan> {
+  async #readAll(link: PlannerLink, { plan: id, rest }: ShownPlan): Promise<Plan> {
     const all = async <K extends keyof PlanLists>(list: K): Promise<PlanLists[K][number][]> => {
       const found: PlanLists[K][number][] = [];
       for await (const rows of this.#read(link, id, list)) found.push(...rows);
@@ -270,10 +240,10 @@ export class WorkerPlanner implements PlannerHost {
     plan: number,
     list: K,
   ): AsyncGenerator<PlanLists[K], void> {
-    const fetch = async (): Promise<PlannerCalls['rows']['answer']> => {
+    const fetch = async (): Promise<Slice> => {
       // Let the main thread do other work between two messages.
       await nextTurn(this.#clock);
-      return link.ask('rows', { plan, list });
+      return link.ask({ call: 'rows', params: { plan, list } });
     };
     let next = fetch();
     for (;;) {

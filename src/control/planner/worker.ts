@@ -1,24 +1,21 @@
 import { parentPort } from 'node:worker_threads';
-import { Cluster, Pass } from '../../../placement/walk/index.ts';
-import { Planner } from '../../../placement/index.ts';
-import { planKnowing, standingPlan, type Run } from '../../../placement/plan/index.ts';
-import { resourceKey, type Plan, type Reports, type Step } from '../../../placement/model/index.ts';
-import { answerQuestion } from './questions.ts';
+import { Cluster } from '../../../placement/walk/index.ts';
+import { resourceKey, type Plan, type Step } from '../../../placement/model/index.ts';
+import { CALLS, newPlanning, type Writes } from './calls.ts';
 import {
   COUNTS_PER_MESSAGE,
   STEPS_PER_MESSAGE,
+  type DecidedPlan,
   type FromPlanner,
   type PackedPart,
   type PlanLists,
   type PlannerCall,
-  type PlannerCalls,
-  type PlannerFacts,
+  type ShownPlan,
+  type Slice,
   type ToPlanner,
 } from './messages.ts';
 import { packSteps, unpackAssignments } from './packed.ts';
-import { summarizeLayout, summarizePass, type PlanSummary } from './plan-summary.ts';
 import { collectGarbage } from './collect-garbage.ts';
-import { inWriteOrder } from './write-order.ts';
 
 /**
  * This many steps or rows leave hundreds of MiB of garbage, which is collected at once. An idle thread would keep it.
@@ -39,20 +36,15 @@ interface OpenList {
 
 /** The planner's thread. It keeps a copy of the state, and the unread lists of the last plans. */
 class PlannerThread {
-  #cluster = new Cluster();
-  readonly #planner = new Planner(this.#cluster);
+  #planning = newPlanning(new Cluster());
   /** One shared string for each broker id, since every message brings new strings. */
   readonly #ids = new Map<string, string>();
   #lastId = 0;
   /**
-   * The unread steps and aims of the last pass. They share no rows with the copy of the state, because that
+   * The unread lists of the last plan of each kind. They share no rows with the copy of the state, because that
    * copy changes while they are read.
    */
-  #pass: OpenPlan | null = null;
-  readonly #shown: Record<'fullPlan' | 'standingPlan', OpenPlan | null> = {
-    fullPlan: null,
-    standingPlan: null,
-  };
+  readonly #open = new Map<'writes' | 'fullPlan' | 'standingPlan', OpenPlan>();
 
   take(message: ToPlanner): FromPlanner | null {
     switch (message.type) {
@@ -68,14 +60,16 @@ class PlannerThread {
   }
 
   #reset(): void {
-    const rows = this.#cluster.assignments.size;
-    this.#cluster = new Cluster();
-    this.#planner.moveTo(this.#cluster);
+    const { walker, solver } = this.#planning;
+    const rows = this.#planning.cluster.assignments.size;
+    this.#planning = { cluster: new Cluster(), walker, solver };
+    walker.forgetRows();
+    solver.forgetRows();
     if (rows >= COLLECT_FROM) collectGarbage();
   }
 
   #write({ brokers, resources, assignments, gone }: PackedPart): void {
-    const cluster = this.#cluster;
+    const { cluster } = this.#planning;
     for (const row of brokers) cluster.setBroker(row.id, row);
     for (const row of resources) cluster.setResource(resourceKey(row), row);
     for (const row of unpackAssignments(assignments, this.#share)) cluster.setAssignment(row.shard, row);
@@ -84,11 +78,7 @@ class PlannerThread {
     for (const shard of gone.assignments) cluster.setAssignment(shard, undefined);
   }
 
-  readonly #share = (id: string): string => {
-    const known = this.#ids.get(id);
-    if (known === undefined) this.#ids.set(id, id);
-    return known ?? id;
-  };
+  readonly #share = (id: string): string => this.#ids.getOrInsert(id, id);
 
   #answer(id: number, call: PlannerCall): FromPlanner {
     try {
@@ -99,52 +89,30 @@ class PlannerThread {
     }
   }
 
-  #call({ call, params }: PlannerCall): PlannerCalls[keyof PlannerCalls]['answer'] {
-    switch (call) {
-      case 'plan': {
-        const run = this.#planner.walk(this.#begin(params), params.input.layouts);
-        return this.#keep(run, summarizePass(run));
-      }
-      case 'layOut': {
-        const run = this.#planner.layOut(this.#begin(params));
-        return this.#keep(run, summarizeLayout(run, this.#planner.memo!.last));
-      }
-      case 'fullPlan':
-        return this.#show(call, params, (...now) =>
-          planKnowing(...now, this.#planner.memo, params.input.shown),
-        );
-      case 'standingPlan':
-        return this.#show(call, params, (...now) => standingPlan(...now, params.input.shown));
-      case 'question':
-        return answerQuestion(this.#latest(params), params.input, params.question);
-      case 'findings':
-        return this.#planner.findingsOf(params.shard);
-      case 'rows':
-        return this.#read(params);
+  #call({ call, params }: PlannerCall): unknown {
+    if (call === 'rows') return this.#read(params.plan, params.list);
+    this.#planning.cluster.facts = params.facts;
+    const answer = (): never => CALLS[call](this.#planning, params.input as never) as never;
+    // The old lists are freed first, so that two large plans are never in memory at once.
+    if (call === 'plan' || call === 'layOut') {
+      this.#open.delete('writes');
+      return this.#keep(answer());
     }
-  }
-
-  #begin(params: PlannerFacts): Pass {
-    this.#pass = null;
-    return new Pass(this.#latest(params), params.input.nowMs, params.input.reports);
+    if (call !== 'fullPlan' && call !== 'standingPlan') return answer();
+    this.#open.delete(call);
+    return this.#show(call, answer());
   }
 
   /** Keeps the steps and aims until the main thread has read them. */
-  #keep({ result: { steps, decided } }: Run, summary: PlanSummary): PlannerCalls['plan']['answer'] {
+  #keep({ summary, steps, aims }: Writes): DecidedPlan {
     const id = ++this.#lastId;
-    this.#pass = { id, lists: { steps: openList(inWriteOrder(steps)), aims: openList(decided?.aims ?? []) } };
+    this.#open.set('writes', { id, lists: { steps: openList(steps), aims: openList(aims) } });
     if (steps.length >= COLLECT_FROM) collectGarbage();
     return { plan: id, summary };
   }
 
-  /** Makes a plan with all its lists, for an operator. */
-  #show(
-    kind: 'fullPlan' | 'standingPlan',
-    facts: PlannerFacts,
-    make: (cluster: Cluster, nowMs: number, reports: Reports) => Plan,
-  ): PlannerCalls['fullPlan']['answer'] {
-    this.#shown[kind] = null;
-    const made = make(this.#latest(facts), facts.input.nowMs, facts.input.reports);
+  /** Keeps the lists of a plan for an operator. */
+  #show(kind: 'fullPlan' | 'standingPlan', made: Plan): ShownPlan {
     const { moves, steps, waiting, unplaceable, unspread, conflicts, levels: allLevels, ...rest } = made;
     const { leaders, ...levels } = allLevels;
     const widest = Object.values(leaders).reduce((most, row) => Math.max(most, Object.keys(row).length), 1);
@@ -158,18 +126,12 @@ class PlannerThread {
       conflicts: openList(conflicts),
       leaders: openList(Object.entries(leaders), Math.ceil(COUNTS_PER_MESSAGE / widest)),
     };
-    this.#shown[kind] = { id, lists };
+    this.#open.set(kind, { id, lists });
     return { plan: id, rest: { ...rest, levels } };
   }
 
-  /** Returns the rows with the facts of the call. */
-  #latest({ facts }: PlannerFacts): Cluster {
-    this.#cluster.facts = facts;
-    return this.#cluster;
-  }
-
-  #read({ plan: id, list }: PlannerCalls['rows']['params']): PlannerCalls['rows']['answer'] {
-    const open = [this.#pass, ...Object.values(this.#shown)].find((one) => one?.id === id)?.lists[list];
+  #read(id: number, list: keyof PlanLists): Slice {
+    const open = this.#open.values().find((one) => one.id === id)?.lists[list];
     if (open === undefined) throw new Error('a newer plan has replaced this one');
     const { rows, rowsPerMessage } = open;
     const slice = rows.splice(Math.max(0, rows.length - rowsPerMessage)).reverse();

@@ -33,8 +33,7 @@ async function started(spoiled = '') {
     return open;
   }
   class Spoiled extends InlinePlanner {
-    override plan: PlannerHost['plan'] = (input) => spoil('plan', () => super.plan(input));
-    override layOut: PlannerHost['layOut'] = (input) => spoil('layOut', () => super.layOut(input));
+    override call: PlannerHost['call'] = (name, input) => spoil(name, () => super.call(name, input));
   }
   const { node, control, process } = await w.node('n1', new Spoiled(view));
   await w.node('n2', new Spoiled(view));

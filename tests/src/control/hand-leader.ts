@@ -180,15 +180,8 @@ export class HandLeader {
   }
 
   #planner(): PlannerHost {
-    return {
-      start: () => void this.plannerCalls.push('start'),
-      stop: () => void this.plannerCalls.push('stop'),
-      close: async () => void this.plannerCalls.push('close'),
+    const calls = {
       fullPlan: () => Promise.reject(new Error('this planner makes no full plans')),
-      ask: async (kind, subject) => {
-        this.questions.push([kind, subject]);
-        return this.onQuestion() as never;
-      },
       plan: async (input) => {
         const given = input();
         this.planned.push({ ...given, atMs: this.clock.now() - this.#beganAtMs });
@@ -209,6 +202,16 @@ export class HandLeader {
         const open = openPlan(this.nextLayout);
         const last = { layoutId: 1, vacancyKey: null, expiresAtMs: Infinity, awaitsWorkers: false };
         return { ...open, summary: { ...open.summary, laidOut: { ...open.summary, last } } };
+      },
+    };
+    return {
+      start: () => void this.plannerCalls.push('start'),
+      stop: () => void this.plannerCalls.push('stop'),
+      close: async () => void this.plannerCalls.push('close'),
+      call: async (name, input) => {
+        if (name in calls) return calls[name](input);
+        this.questions.push([name, input().subject]);
+        return this.onQuestion();
       },
     };
   }

@@ -54,13 +54,12 @@ class World {
           start: () => {},
           stop: () => {},
           close: async () => {},
-          fullPlan: async (from) => {
-            const made = await inline.fullPlan(from);
-            this.onPlanned();
+          call: async (name, from) => {
+            if (name === 'plan') return this.#plan(from);
+            const made = await inline.call(name, from);
+            if (name === 'fullPlan') this.onPlanned();
             return made;
           },
-          ask: (kind, subject, from) => inline.ask(kind, subject, from),
-          plan: (from) => this.#plan(from),
         },
         log: QUIET,
         nowMs: () => input().nowMs,

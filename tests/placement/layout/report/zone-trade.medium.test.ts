@@ -3,7 +3,7 @@ import type { PlacementSnapshot, Policy } from '../../../../placement/index.ts';
 import { plan } from '../../../../placement/plan/index.ts';
 import { measureLevels } from '../../../../placement/layout/index.ts';
 import { riskSentences } from '../../../../placement/model/index.ts';
-import { previewLayout } from '../../../../src/control/planner/questions.ts';
+import { previewLayout } from '../../../../src/control/planner/preview.ts';
 import { dryRunCommand, tradeSentences } from '../../../../src/views/zone-text.ts';
 import { zoneChecks } from '../../../../src/health/rules.ts';
 import { SEED_RACKS } from '../../support/uneven-zones.ts';

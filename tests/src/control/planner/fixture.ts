@@ -103,11 +103,15 @@ export async function readAll({ summary, slices, aims: parts, close }: OpenPlan)
   return { summary, steps, aims };
 }
 
+/** Returns the input of a question. */
+export const about = (subject: unknown) => () => ({ ...input(), subject });
+
 /** Returns a plain copy, to compare plans with getters. */
 export const plain = (made: object): unknown => JSON.parse(JSON.stringify(made));
 
 /** Makes a layout and reads all its steps. */
-export const wholePlan = async (host: PlannerHost): Promise<Whole> => readAll(await host.layOut(input));
+export const wholePlan = async (host: PlannerHost): Promise<Whole> =>
+  readAll(await host.call('layOut', input));
 
 export function workerFor(f: Fixture, options: Partial<WorkerPlannerOptions> = {}): WorkerPlanner {
   return new WorkerPlanner(f.state, f.ring, { clock: createSystemClock(), log: SILENT_LOGGER, ...options });

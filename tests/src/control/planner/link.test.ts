@@ -9,7 +9,7 @@ function linked() {
     onAnswer() {},
     onLost: ({ message }) => void lost.push(message),
   });
-  return { thread, lost, link, ask: () => link.ask('rows', { plan: 1, list: 'steps' }) };
+  return { thread, lost, link, ask: () => link.ask({ call: 'rows', params: { plan: 1, list: 'steps' } }) };
 }
 
 describe("the link to a planner's thread", () => {

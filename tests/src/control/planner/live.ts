@@ -50,7 +50,7 @@ export class Live {
 
   /** The plan that the leader makes from the replicated state and its reports. */
   async plan(): Promise<Plan> {
-    const plan = await this.#planner.fullPlan(this.#input);
+    const plan = await this.#planner.call('fullPlan', this.#input);
     // A node adds the zeros when it answers.
     return { ...plan, levels: withZeros(plan.levels) };
   }
@@ -59,7 +59,7 @@ export class Live {
   async stepsBesideLateLayout() {
     const layouts = { last: null, delay: 'late' } as const;
     return (
-      await Array.fromAsync((await this.#planner.plan(() => ({ ...this.#input(), layouts }))).slices)
+      await Array.fromAsync((await this.#planner.call('plan', () => ({ ...this.#input(), layouts }))).slices)
     ).flat();
   }
 
@@ -81,8 +81,8 @@ export class Live {
     for (let turns = 0; turns < 10; turns++) {
       const isLayout = this.#needsLayout;
       const open = await (isLayout
-        ? this.#planner.layOut(this.#input)
-        : this.#planner.plan(() => ({ ...this.#input(), layouts: { last: this.#last } })));
+        ? this.#planner.call('layOut', this.#input)
+        : this.#planner.call('plan', () => ({ ...this.#input(), layouts: { last: this.#last } })));
       this.#last = open.summary.laidOut?.last ?? this.#last;
       this.#needsLayout = open.summary.needsLayout === true;
       const entries = await Array.fromAsync(generateEntries(open, state));

@@ -5,7 +5,7 @@ import { InlinePlanner, type OpenPlan, type WorkerPlanner } from '../../../../sr
 import { STEPS_PER_MESSAGE, type FromPlanner } from '../../../../src/control/planner/messages.ts';
 import { unpackSteps, type PackedSteps } from '../../../../src/control/planner/packed.ts';
 import { spawnPlanner } from '../../../../src/control/planner/thread.ts';
-import { brokersOf, Fixture, input, plain, wholePlan, workerFor, type Whole } from './fixture.ts';
+import { about, brokersOf, Fixture, input, plain, wholePlan, workerFor, type Whole } from './fixture.ts';
 import { replicated } from '../../../support/rows.ts';
 
 /** The slice in use, and the one that is fetched meanwhile. */
@@ -71,10 +71,10 @@ describe('a plan that is read in slices from the worker thread', () => {
   afterEach(() => worker.close());
 
   /** Waits until the worker has answered all earlier calls. */
-  const answered = (): Promise<unknown> => worker.ask('explain', 'stream:big/0', input);
+  const answered = (): Promise<unknown> => worker.call('explain', about('stream:big/0'));
 
   it('has at most two slices in the main thread', async () => {
-    const reader = new Reader(await worker.layOut(input));
+    const reader = new Reader(await worker.call('layOut', input));
     await answered();
     expect(received).toBe(0);
     let used = 0;
@@ -89,33 +89,33 @@ describe('a plan that is read in slices from the worker thread', () => {
   });
 
   it('does not change when the state does', async () => {
-    const reader = new Reader(await worker.layOut(input));
+    const reader = new Reader(await worker.call('layOut', input));
     await reader.next();
     f.write({ type: 'setDrain', broker: 'b00', drain: true });
     f.write({ type: 'deleteResource', kind: 'stream', name: 'big', expectedRevision: null });
     f.machine.restore(f.machine.snapshot(), f.state.appliedIndex);
     // This call waits until the worker has the current state.
     const inline = new InlinePlanner(f.state);
-    expect(await worker.ask('explain', 'stream:big/0', input)).toBeNull();
+    expect(await worker.call('explain', about('stream:big/0'))).toBeNull();
     expect(await reader.rest()).toEqual(expected.steps);
     expect(await wholePlan(worker)).toEqual(await wholePlan(inline));
   });
 
   it('can be read while the worker makes a full plan or answers a question', async () => {
-    const reader = new Reader(await worker.layOut(input));
+    const reader = new Reader(await worker.call('layOut', input));
     await reader.next();
     const inline = new InlinePlanner(f.state);
     f.write({ type: 'setDrain', broker: 'b00', drain: true });
-    const now = await worker.fullPlan(input);
-    expect(plain(now)).toEqual(plain(await inline.fullPlan(input)));
+    const now = await worker.call('fullPlan', input);
+    expect(plain(now)).toEqual(plain(await inline.call('fullPlan', input)));
     expect(now.steps).not.toEqual(expected.steps);
-    const question = ['explain', 'stream:new/7', input] as const;
-    expect(await worker.ask(...question)).toEqual(await inline.ask(...question));
+    const question = ['explain', about('stream:new/7')] as const;
+    expect(await worker.call(...question)).toEqual(await inline.call(...question));
     expect(await reader.rest()).toEqual(expected.steps);
   });
 
   it('rejects when the leader term ends between two slices; the next term makes a new plan', async () => {
-    const reader = new Reader(await worker.layOut(input));
+    const reader = new Reader(await worker.call('layOut', input));
     await reader.next();
     worker.stop();
     await expect(reader.rest()).rejects.toMatchObject({ code: 'no_leader' });
@@ -125,7 +125,7 @@ describe('a plan that is read in slices from the worker thread', () => {
   });
 
   it('rejects when its thread dies between two slices; a new thread makes the next plan', async () => {
-    const reader = new Reader(await worker.layOut(input));
+    const reader = new Reader(await worker.call('layOut', input));
     await reader.next();
     await threads.at(-1)?.terminate();
     await expect(reader.rest()).rejects.toThrow(/thread ended/);
@@ -134,7 +134,7 @@ describe('a plan that is read in slices from the worker thread', () => {
   });
 
   it('rejects once the worker has made another plan', async () => {
-    const reader = new Reader(await worker.layOut(input));
+    const reader = new Reader(await worker.call('layOut', input));
     await reader.next();
     expect(await wholePlan(worker)).toEqual(expected);
     await expect(reader.rest()).rejects.toThrow(/a newer plan has replaced/);

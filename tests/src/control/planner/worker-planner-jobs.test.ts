@@ -4,7 +4,7 @@ import { QUIET } from '../../../support/worlds/broker-world.ts';
 import { HandState } from '../../../support/fakes/hand-state.ts';
 import { outcomeOf } from '../../../support/fakes/outcome.ts';
 import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
-import { input } from './fixture.ts';
+import { about, input } from './fixture.ts';
 import { HandThread } from './hand-thread.ts';
 
 let state: HandState;
@@ -19,7 +19,7 @@ beforeEach(() => {
   planner.start();
 });
 
-const asks = () => outcomeOf(planner.ask('explain', 'stream:s/0', input));
+const asks = () => outcomeOf(planner.call('explain', about('stream:s/0')));
 
 async function answer(value: unknown): Promise<void> {
   await clock.settle();
@@ -28,7 +28,7 @@ async function answer(value: unknown): Promise<void> {
 }
 
 async function slicesOfPlan() {
-  const open = planner.plan(input);
+  const open = planner.call('plan', input);
   await answer({ plan: 8, summary: {} });
   return (await open).slices[Symbol.asyncIterator]();
 }
@@ -38,7 +38,7 @@ describe("the planner's thread", () => {
     state.shards(1_001, ['b1']);
     asks();
     await clock.settle();
-    expect([threads[0]!.kinds, clock.turns]).toEqual([['reset', 'part', 'part', 'question'], 3]);
+    expect([threads[0]!.kinds, clock.turns]).toEqual([['reset', 'part', 'part', 'explain'], 3]);
   });
 
   it('gets changes as they come, and starts again from nothing after a snapshot', async () => {
@@ -81,15 +81,15 @@ describe("the planner's thread", () => {
     asks();
     await clock.settle();
     expect(calls).toMatchObject(Array.from({ length: 2 }, () => ({ error: { message: 'died' } })));
-    expect(threads[1]!.kinds).toEqual(['reset', 'part', 'question']);
+    expect(threads[1]!.kinds).toEqual(['reset', 'part', 'explain']);
   });
 
   it('is not started again after three deaths, not even in a new term, and callers still get answers', async () => {
     for (const n of [0, 1, 2]) threads[n]!.emit('exit', 1);
     planner.stop();
     planner.start();
-    expect(await planner.ask('explain', 'stream:s/0', input)).toBeNull();
-    expect([(await planner.fullPlan(input)).steps, threads.length]).toEqual([[], 3]);
+    expect(await planner.call('explain', about('stream:s/0'))).toBeNull();
+    expect([(await planner.call('fullPlan', input)).steps, threads.length]).toEqual([[], 3]);
   });
 
   it('gets nothing more after the term: running, waiting and later calls fail with no_leader', async () => {
@@ -100,7 +100,7 @@ describe("the planner's thread", () => {
     calls.push(asks());
     await clock.settle();
     expect(calls).toMatchObject(Array.from({ length: 3 }, () => ({ error: { code: 'no_leader' } })));
-    expect(threads[0]!.kinds).toEqual(['reset', 'part', 'question']);
+    expect(threads[0]!.kinds).toEqual(['reset', 'part', 'explain']);
   });
 
   it('has exited before the planner counts as closed, even if the term ended earlier', async () => {

@@ -6,7 +6,17 @@ import { InlinePlanner, type WorkerPlanner } from '../../../../src/control/index
 import { StateFeeder } from '../../../../src/control/planner/state-feeder.ts';
 import { spawnPlanner } from '../../../../src/control/planner/thread.ts';
 import { SILENT_LOGGER } from '../../../../src/platform/logging/logger.ts';
-import { brokersOf, Fixture, input, plain, readAll, wholePlan, workerFor, type Whole } from './fixture.ts';
+import {
+  about,
+  brokersOf,
+  Fixture,
+  input,
+  plain,
+  readAll,
+  wholePlan,
+  workerFor,
+  type Whole,
+} from './fixture.ts';
 import { registration, resource } from '../../../support/rows.ts';
 
 describe('WorkerPlanner', () => {
@@ -28,7 +38,7 @@ describe('WorkerPlanner', () => {
     const first = await wholePlan(worker);
     expect(first.steps.length).toBeGreaterThan(600);
     expect(first).toEqual(await wholePlan(inline));
-    expect(plain(await worker.fullPlan(input))).toEqual(plain(await inline.fullPlan(input)));
+    expect(plain(await worker.call('fullPlan', input))).toEqual(plain(await inline.call('fullPlan', input)));
     f.write({ type: 'setPolicy', expectedRevision: null, patch: { paused: true } });
     f.write({ type: 'setDrain', broker: 'b01', drain: true });
     f.write({ type: 'deleteResource', kind: 'stream', name: 'more', expectedRevision: null });
@@ -41,7 +51,7 @@ describe('WorkerPlanner', () => {
     f.importAll(ids, 24, (i) => [ids[i % 4]!.id, 'b04', 'b05'], { replicationFactor: 3, minInSync: 2 });
     worker = workerFor(f);
     worker.start();
-    expect((await worker.fullPlan(input)).zoneRisks).toEqual([{ zone: 'A', before: 0, after: 24 }]);
+    expect((await worker.call('fullPlan', input)).zoneRisks).toEqual([{ zone: 'A', before: 0, after: 24 }]);
   });
 
   it('decides the same pass beside a late layout as the inline planner, and shows the same stored plan', async () => {
@@ -53,10 +63,12 @@ describe('WorkerPlanner', () => {
     const inline = new InlinePlanner(f.state);
     const late = () => ({ ...input(), layouts: { last: null, delay: 'late' as const } });
     host.start();
-    const pass = await readAll(await host.plan(late));
+    const pass = await readAll(await host.call('plan', late));
     expect(pass.steps.map(({ step }) => step)).toEqual(Array(6).fill('place'));
-    expect(pass).toEqual(await readAll(await inline.plan(late)));
-    expect(plain(await host.standingPlan(input))).toEqual(plain(await inline.standingPlan(input)));
+    expect(pass).toEqual(await readAll(await inline.call('plan', late)));
+    expect(plain(await host.call('standingPlan', input))).toEqual(
+      plain(await inline.call('standingPlan', input)),
+    );
   });
 
   it('makes the same plans as the inline planner when the rows of a balanced cluster change', async () => {
@@ -87,8 +99,10 @@ describe('WorkerPlanner', () => {
     const host = (worker = workerFor(f));
     host.start();
     const order: string[] = [];
-    const prices = ['a', 'b', 'c'].map((name) => host.ask('preview', {}, input).then(() => order.push(name)));
-    await Promise.all([...prices, host.plan(input).then(() => order.push('pass'))]);
+    const prices = ['a', 'b', 'c'].map((name) =>
+      host.call('preview', about({})).then(() => order.push(name)),
+    );
+    await Promise.all([...prices, host.call('plan', input).then(() => order.push('pass'))]);
     expect(order).toEqual(['pass', 'a', 'b', 'c']);
   });
 
@@ -98,9 +112,9 @@ describe('WorkerPlanner', () => {
     f.importAll(ids, 50, (i) => [ids[i % 2]?.id ?? '', 'b02']);
     worker = workerFor(f);
     const inline = new InlinePlanner(f.state);
-    await expect(worker.plan(input)).rejects.toThrow(/does not lead the quorum/);
+    await expect(worker.call('plan', input)).rejects.toThrow(/does not lead the quorum/);
     worker.start();
-    const pending = worker.plan(input);
+    const pending = worker.call('plan', input);
     worker.stop();
     await expect(pending).rejects.toThrow(/lost its leadership/);
     f.write({ type: 'setDrain', broker: 'b00', drain: true });
@@ -124,7 +138,7 @@ describe('a planner whose thread dies', () => {
     const broken = (): Worker => new Worker('throw new Error("no such file")', { eval: true });
     const worker = workerFor(f, { spawn: broken, log });
     worker.start();
-    for (let i = 0; i < 3; i++) await expect(worker.plan(input)).rejects.toThrow(/no such file/);
+    for (let i = 0; i < 3; i++) await expect(worker.call('plan', input)).rejects.toThrow(/no such file/);
     expect(await wholePlan(worker)).toEqual(await wholePlan(new InlinePlanner(f.state)));
     expect(lines.map((line) => line.split(':')[0])).toEqual([
       "warn the planner's thread died; starting a new one",

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { takeSnapshot } from '../../../../src/control/planner/host.ts';
-import { previewLayout } from '../../../../src/control/planner/questions.ts';
+import { previewLayout } from '../../../../src/control/planner/preview.ts';
 import { NO_REPORTS } from '../../../placement/support/rows.ts';
 import { AdminNode } from '../../../support/fakes/admin-node.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { takeSnapshot } from '../../../../src/control/planner/host.ts';
-import { previewLayout } from '../../../../src/control/planner/questions.ts';
+import { previewLayout } from '../../../../src/control/planner/preview.ts';
 import type { Intent } from '../../../../src/node/index.ts';
 import { HandState } from '../../../support/fakes/hand-state.ts';
 import { broker, replicated } from '../../../support/rows.ts';
