@@ -86,7 +86,7 @@ export class LedCopy implements Leadership, Waiter {
     this.#shared = before === null ? 0 : before.#shared;
     this.#positions = before === null ? new FollowerPositions(options.source) : before.#positions;
     const earlier = before === null ? undefined : before.#set;
-    this.#set = new InSyncSet({ self, row, end, clock, standing, onWaited, before: earlier });
+    this.#set = new InSyncSet({ self, row, end, first: FIRST, clock, standing, onWaited, before: earlier });
   }
 
   get row(): WatchedAssignment {
@@ -145,9 +145,8 @@ export class LedCopy implements Leadership, Waiter {
     return this.#set.needsOffsetReports;
   }
 
-  /** Whether this leadership continues with the row. It does through a fence, so that the calls under way get their answers. */
-  continuesWith({ epoch, state }: WatchedAssignment): boolean {
-    return epoch === this.row.epoch || (state === 'draining' && this.row.state === 'active');
+  continuesWith(row: WatchedAssignment): boolean {
+    return this.#set.continuesWith(row);
   }
 
   update(row: WatchedAssignment): void {
@@ -244,10 +243,7 @@ export class LedCopy implements Leadership, Waiter {
   }
 
   offsets(): ShardReportMessage {
-    const { row, copies, end: leaderEnd } = this.#set.state;
-    const followers: Record<string, number> = {};
-    for (const [id, { end }] of copies) if (end !== null) followers[id] = end - FIRST;
-    return { shard: this.row.shard, generation: row.generation, leaderOffset: leaderEnd - FIRST, followers };
+    return this.#set.offsets();
   }
 
   change(): ShardReportMessage | null {
@@ -255,17 +251,16 @@ export class LedCopy implements Leadership, Waiter {
     const candidates = this.#candidates();
     const change = this.#set.next({
       mayJoin: (id) => this.#isMeasured && (candidates.get(id) ?? 0) >= this.#acknowledged,
-      canSpare: (id) => this.#canSpare(id),
+      canSpare: (id) => this.#set.canSpare(id, (other) => this.#set.isWhole(other)),
     });
     if (this.hasResigned) this.#answer();
-    const inSync = change ?? this.#set.state.row.inSync;
     const isDrained = this.#hasStoodBy && change === null && this.isDrained;
     if (change === null && !isDrained) return null;
     this.#set.take({
       type: 'recalled',
       acknowledged: Math.min(this.#acknowledged, this.#set.state.acknowledged),
     });
-    return { ...this.offsets(), ...this.#set.reported(inSync), ...(isDrained && { drained: true as const }) };
+    return this.#set.report(change, isDrained);
   }
 
   answered({ generation }: ShardReportMessage, accepted: boolean): void {
@@ -344,11 +339,6 @@ export class LedCopy implements Leadership, Waiter {
         candidates.set(id, end ?? 0);
     }
     return candidates;
-  }
-
-  #canSpare(copy: string): boolean {
-    const others = this.#set.state.row.inSync.filter((id) => id !== copy && this.#set.isWhole(id));
-    return others.length >= (this.row.minInSync ?? 1);
   }
 
   #answer(): void {

@@ -268,12 +268,9 @@ export class LedShard implements Leadership {
     return Math.min(Math.max(this.#acknowledged, acknowledgedBefore), this.#followers.needFrom);
   }
 
-  /**
-   * Whether this leadership continues with the row, so that `update` may take it. It continues through a
-   * fence, so that appends under way get their answers.
-   */
-  continuesWith({ epoch, state }: WatchedAssignment): boolean {
-    return epoch === this.epoch || (state === 'draining' && this.row.state === 'active' && !this.#closed);
+  /** Whether `update` may take the row. */
+  continuesWith(row: WatchedAssignment): boolean {
+    return this.#closed ? row.epoch === this.epoch : this.#set.continuesWith(row);
   }
 
   /** Takes a newer row from the watch. At a fence, each copy must compare its log again. */
@@ -419,16 +416,8 @@ export class LedShard implements Leadership {
     return this.#set.needsOffsetReports;
   }
 
-  /** Returns a report with the offsets of the leader and its followers, and no change. */
   offsets(): ShardReportMessage {
-    const followers: Record<string, number> = {};
-    for (const [id, { end }] of this.#set.state.copies) if (end !== null) followers[id] = end;
-    return {
-      shard: this.row.shard,
-      generation: this.#set.state.row.generation,
-      leaderOffset: this.log.end,
-      followers,
-    };
+    return this.#set.offsets(this.log.end);
   }
 
   /**
@@ -449,13 +438,10 @@ export class LedShard implements Leadership {
       mayJoin: (id) => this.#mayJoin(id),
       canSpare: (id) => this.#canSpare(id),
     });
-    if (this.hasResigned) return change && { ...this.offsets(), ...this.#set.reported(change) };
+    if (this.hasResigned) return this.#set.report(change, false, this.log.end);
     for (const id of change === null ? [] : this.#set.state.row.inSync)
       if (!change?.includes(id)) this.#followers.get(id)?.fellBehind();
-    const inSync = change ?? this.#set.state.row.inSync;
-    const isDrained = this.#isDrained(inSync);
-    if (change === null && !isDrained) return null;
-    return { ...this.offsets(), ...this.#set.reported(inSync), ...(isDrained && { drained: true as const }) };
+    return this.#set.report(change, this.#isDrained(change ?? this.#set.state.row.inSync), this.log.end);
   }
 
   /** Takes the result of a report that `change` returned. `accepted` is also false if no result came. */
@@ -464,12 +450,10 @@ export class LedShard implements Leadership {
     if (accepted && this.isResigning) this.#onChange();
   }
 
-  /** Whether the other in-sync copies reach `minInSync`. Those that may leave the set themselves do not count. */
+  /** A copy that may leave the set itself is not sound. */
   #canSpare(broker: string): boolean {
-    const isSound = (id: string): boolean =>
-      id === this.#set.state.self || this.#followers.get(id)?.isFlowing === true;
-    const others = this.#set.state.row.inSync.filter((id) => id !== broker && isSound(id));
-    return others.length >= (this.row.minInSync ?? 1);
+    const { self } = this.#set.state;
+    return this.#set.canSpare(broker, (id) => id === self || this.#followers.get(id)?.isFlowing === true);
   }
 
   /**

@@ -2,7 +2,7 @@ import { hasFailed } from '../../../placement/model/shard/copy-facts.ts';
 import { hasLapsed, isComplete } from '../../../placement/model/shard/lapsed.ts';
 import type { EvenkeelError } from '../../errors.ts';
 import type { Clock } from '../../platform/clock.ts';
-import type { WatchedAssignment } from '../../protocol/index.ts';
+import type { ShardReportMessage, WatchedAssignment } from '../../protocol/index.ts';
 import { appendRefusal } from '../session/min-in-sync.ts';
 import {
   afterEvent,
@@ -29,6 +29,8 @@ interface Options {
   readonly row: WatchedAssignment;
   /** The end of the leader's log when the epoch begins. */
   readonly end: number;
+  /** What the caller adds to each offset. Reports have the offsets without it. */
+  readonly first?: number;
   readonly clock: Pick<Clock, 'now'>;
   /** The set of this broker's leadership in the previous epoch, if its lags carry over. */
   readonly before: InSyncSet | undefined;
@@ -130,6 +132,11 @@ export class InSyncSet {
     this.#options.onEvent?.();
   }
 
+  /** Whether this leadership continues with the row. It does through a fence, so that the writes under way get their answers. */
+  continuesWith({ epoch, state }: WatchedAssignment): boolean {
+    return epoch === this.row.epoch || (state === 'draining' && this.row.state === 'active');
+  }
+
   update(row: WatchedAssignment): void {
     this.row = row;
     this.take({ type: 'row', row, nowMs: this.#options.clock.now() });
@@ -142,6 +149,13 @@ export class InSyncSet {
   /** Whether the copy is connected and has every record. */
   isWhole(copy: string): boolean {
     return isWhole(this.#state, copy);
+  }
+
+  /** Whether the other copies in sync reach `minInSync`, counting only the sound ones. */
+  canSpare(copy: string, isSound: (id: string) => boolean): boolean {
+    return (
+      this.#state.row.inSync.filter((id) => id !== copy && isSound(id)).length >= (this.row.minInSync ?? 1)
+    );
   }
 
   /** Whether the cluster may still rely on the copy's log, so that the copy must not give it up. */
@@ -189,7 +203,7 @@ export class InSyncSet {
   }
 
   /**
-   * Returns the set to report now, or `null` if nothing has to change. The caller passes what it sends to `reported`, and calls
+   * Returns the set to report now, or `null` if nothing has to change. The caller passes the result to `report`, and calls
    * this only while the last report has its result.
    */
   next(judge: CopyJudge): readonly string[] | null {
@@ -224,8 +238,31 @@ export class InSyncSet {
     return this.refusal !== null || this.row.move?.to === copy;
   }
 
-  /** Notes that a report with this set is about to be sent, and returns its fields. */
-  reported(inSync: readonly string[]): SetReport {
+  /** Returns a report with the offsets of the leader and its followers, and no change. */
+  offsets(leaderEnd = this.#state.end): ShardReportMessage {
+    const { first = 0 } = this.#options;
+    const { row, copies } = this.#state;
+    const followers: Record<string, number> = {};
+    for (const [id, { end }] of copies) if (end !== null) followers[id] = end - first;
+    return { shard: this.row.shard, generation: row.generation, leaderOffset: leaderEnd - first, followers };
+  }
+
+  /** Returns the report of a new set or of a drained shard, which the caller must send. Returns `null` if there is neither. */
+  report(
+    change: readonly string[] | null,
+    isDrained: boolean,
+    leaderEnd?: number,
+  ): ShardReportMessage | null {
+    if (change === null && !isDrained) return null;
+    const inSync = change ?? this.#state.row.inSync;
+    return {
+      ...this.offsets(leaderEnd),
+      ...this.#noteReport(inSync),
+      ...(isDrained && { drained: true as const }),
+    };
+  }
+
+  #noteReport(inSync: readonly string[]): SetReport {
     this.take({ type: 'reported', inSync });
     // If the leader gives way to a copy that is ahead, the whole set has its short log, and none of it may become eligible.
     const givesWay = this.hasResigned && inSync.some((id) => this.#ahead.has(id));
