@@ -49,7 +49,7 @@ function main([name, ...options]: readonly string[]): number {
   }
   const buildStatus = run('npm', ['run', '--silent', 'build']);
   if (buildStatus !== 0) return buildStatus;
-  return run(process.execPath, ['--import', 'tsx', '--expose-gc', file, ...options]);
+  return run(process.execPath, ['--expose-gc', file, ...options]);
 }
 
 process.exitCode = main(process.argv.slice(2));

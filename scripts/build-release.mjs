@@ -8,7 +8,7 @@ const ROOT = join(import.meta.dirname, '..');
 const CACHE = resolve(process.env.TEST_RELEASES ?? join(ROOT, '.releases'));
 
 /** With the packages that a release ships, these decide what its build does. */
-const BUILD_TOOLS = ['node_modules/typescript', 'node_modules/rolldown'];
+const BUILD_TOOLS = ['node_modules/typescript', 'node_modules/rolldown', 'node_modules/tsx'];
 
 /** Whether this checkout has installed the very packages that the release's lock file names for its program. */
 function hasPackagesOf(release) {

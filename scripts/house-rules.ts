@@ -1,6 +1,6 @@
 // The rules of the house that the linter cannot hold: which room imports which, and that only the table of features
 // compares cluster versions.
-// `tsx scripts/house-rules.ts [FOLDER …]` checks the files below some folders; `npm run lint` checks all.
+// `node scripts/house-rules.ts [FOLDER …]` checks the files below some folders; `npm run lint` checks all.
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { importProblems } from './import-rules.ts';

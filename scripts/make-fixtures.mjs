@@ -1,4 +1,4 @@
-// Makes tests/fixtures/RELEASE with the code of that release: `npx tsx scripts/make-fixtures.mjs RELEASE [CHECKOUT]`.
+// Makes tests/fixtures/RELEASE with the code of that release: `node scripts/make-fixtures.mjs RELEASE [CHECKOUT]`.
 // RELEASE is a commit. CHECKOUT is a built tree of it; without one, the script takes it from git history.
 // `make-fixtures.mjs unreleased .` makes only the scenes of the newest formats, for formats that no release has yet.
 import {

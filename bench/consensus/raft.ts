@@ -33,7 +33,7 @@ interface Member {
 
 function startMember(id: string, address: string, data: string, peers: string): Member {
   const program = join(import.meta.dirname, '../support/raft-member.ts');
-  const child = spawn(process.execPath, ['--import', 'tsx', program, id, data, address, peers], {
+  const child = spawn(process.execPath, [program, id, data, address, peers], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   const member: Member = { child, address, lastLine: '' };

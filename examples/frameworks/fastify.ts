@@ -1,7 +1,7 @@
 /**
  * Lists with Fastify. Any worker takes `POST /lists/KEY` with a JSON body, and `GET /lists/KEY`. While `npm start` runs:
  *
- *     npx tsx examples/frameworks/fastify.ts 8001
+ *     node examples/frameworks/fastify.ts 8001
  */
 import { joinCluster, stateByKey } from 'evenkeel/client';
 import Fastify from 'fastify';

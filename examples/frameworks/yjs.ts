@@ -1,7 +1,7 @@
 /**
  * Yjs documents with Hocuspocus. A provider connects to `ws://ANY-WORKER/NAME`, for the document of that name. While `npm start` runs:
  *
- *     npx tsx examples/frameworks/yjs.ts 8001
+ *     node examples/frameworks/yjs.ts 8001
  */
 import { createServer } from 'node:http';
 import { Hocuspocus } from '@hocuspocus/server';

@@ -3,7 +3,7 @@
  * `GET /carts/ID` and `DELETE /carts/ID`. In two terminals:
  *
  *     npm start
- *     PGHOST=127.0.0.1 PGUSER=postgres PGPASSWORD=secret npx tsx examples/postgres/carts.ts 8701
+ *     PGHOST=127.0.0.1 PGUSER=postgres PGPASSWORD=secret node examples/postgres/carts.ts 8701
  *
  * Any PostgreSQL from version 13 on will do. This starts one:
  *

@@ -2,7 +2,7 @@
  * One address for all workers, in place of nginx or a Kubernetes Service. It knows nothing of shards: each connection goes to
  * the next port that accepts it.
  *
- *     npx tsx examples/rooms/balancer.ts 8000 8001 8002 8003
+ *     node examples/rooms/balancer.ts 8000 8001 8002 8003
  */
 import { connect, createServer, type Socket } from 'node:net';
 

@@ -1,7 +1,7 @@
 /**
  * Chat rooms. Any worker takes a browser's WebSocket, and each room lives on one worker. docs/tutorial-service.md runs it:
  *
- *     npx tsx examples/rooms/server.ts 8001
+ *     node examples/rooms/server.ts 8001
  */
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';

@@ -37,7 +37,7 @@ export npm_config_audit=false npm_config_fund=false npm_config_loglevel=error
 export pnpm_config_registry=$registry pnpm_config_store_dir=$scratch/pnpm pnpm_config_minimum_release_age=0
 unset ACTIONS_ID_TOKEN_REQUEST_URL NPM_CONFIG_REGISTRY
 
-publish() { "$root/node_modules/.bin/tsx" "$root/scripts/publish/main.ts" push "$release" npm; }
+publish() { node "$root/scripts/publish/main.ts" push "$release" npm; }
 publish
 [ "$(publish | grep -c 'was already published')" = 2 ]
 

@@ -12,7 +12,7 @@ it('the benchmark of breadth measures each interface, reaches open moves, and ha
     'moves are open: metrics',
   ];
   const flags = ['--shards', '50', '--shapes', 'tiny', '--cases', `^(${titles.join('|')})$`];
-  const bench = new Process(flags, { NODE_OPTIONS: '--import tsx' }, BENCHMARK);
+  const bench = new Process(flags, {}, BENCHMARK);
   expect((await bench.exited).code, bench.stdout + bench.stderr).toBe(0);
   for (const title of titles)
     expect(bench.stdout).toMatch(new RegExp(`^\\| tiny \\| ${title}( \\| [\\d,]+ → [\\d,]+){3} \\|`, 'm'));

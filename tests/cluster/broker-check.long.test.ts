@@ -33,7 +33,7 @@ describe.concurrent('broker check', { timeout: 240_000 }, () => {
   });
 
   it('passes the replicated broker in memory', async () => {
-    expect(await check(process.execPath, '--import', 'tsx', 'examples/memory-broker.ts')).toEqual(PASSED);
+    expect(await check(process.execPath, 'examples/memory-broker.ts')).toEqual(PASSED);
   });
 
   it.each([

@@ -9,7 +9,7 @@ import { freePorts, Process, until } from '../support/processes/cluster.ts';
 import { needs, lacksProgram } from '../support/processes/installed.ts';
 import { Link, throughLinks } from '../support/processes/link.ts';
 import { isRunning } from '../support/processes/sidecars.ts';
-import { EXAMPLE, PASSWORD, SERVER, Traffic, ValkeyHosts, WITH_TSX } from '../support/processes/valkey.ts';
+import { EXAMPLE, PASSWORD, SERVER, Traffic, ValkeyHosts } from '../support/processes/valkey.ts';
 
 const PYTHON = '/usr/bin/python3';
 
@@ -104,7 +104,7 @@ it('loses and doubles no acknowledged write, whatever happens to the hosts', asy
     onTestFinished(() => links.forEach((link) => link.close()));
     const through = throughLinks(links);
     await hosts.agent(id).kill('SIGTERM');
-    hosts.startAgent(id, { ...through, NODE_OPTIONS: `${through['NODE_OPTIONS']} --import tsx` });
+    hosts.startAgent(id, through);
     const leads = async () =>
       (await hosts.shards()).some((row) => row.leader === id && row.state === 'active');
     await until('its leaderships to return', leads, 120_000);
@@ -287,7 +287,7 @@ it('loads a file whose transactions change the position, which clients may not',
 });
 
 it('passes broker check', async () => {
-  const agent = [process.execPath, '--import', 'tsx', join(EXAMPLE, 'agent.ts')];
+  const agent = [process.execPath, join(EXAMPLE, 'agent.ts')];
   const env = { VALKEY_SERVER: SERVER ?? '', VALKEY_SECRET: 'for the check', VALKEY_PASSWORD: PASSWORD };
   const check = new Process(['broker', 'check', '--step-timeout', '60s', '--', ...agent], env);
   await check.exited;
@@ -299,7 +299,7 @@ it('starts a cluster with one command, on which the stock clients count', async 
     lacksProgram(context, 'redis-py is not installed');
   const [NODE_PORT = '', PEER_PORT = ''] = (await freePorts(2)).map(String);
   const ports = { NODE_PORT, PEER_PORT, GATE_PORT: '9700' };
-  const cluster = new Process([], { ...WITH_TSX, ...ports }, join(EXAMPLE, 'cluster.ts'));
+  const cluster = new Process([], ports, join(EXAMPLE, 'cluster.ts'));
   onTestFinished(async () => void (await cluster.kill('SIGTERM')));
   await cluster.line(/^ready/);
   expect(cluster.stderr).not.toContain('warning');

@@ -21,7 +21,7 @@ describe('the counter service', () => {
   let rounds = 0;
 
   function run(file: string, ...args: string[]) {
-    const child = spawn(process.execPath, ['--import', 'tsx', join(EXAMPLE, file), ...args], {
+    const child = spawn(process.execPath, [join(EXAMPLE, file), ...args], {
       env: { ...process.env, EVENKEEL_ENDPOINTS: cluster.endpoints },
       stdio: ['ignore', 'pipe', 'inherit'],
     });

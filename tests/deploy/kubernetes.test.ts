@@ -30,7 +30,7 @@ beforeAll(async () => {
     GITHUB_SERVER_URL: 'https://example.org',
     GITHUB_REPOSITORY: 'acme/evenkeel',
   };
-  const pack = ['--import', 'tsx', 'scripts/publish/main.ts', 'pack', join(directory, 'release'), 'chart'];
+  const pack = ['scripts/publish/main.ts', 'pack', join(directory, 'release'), 'chart'];
   execFileSync(process.execPath, pack, { cwd: ROOT, env });
   await api.start();
   await kubelet.start();

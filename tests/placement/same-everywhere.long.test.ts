@@ -16,7 +16,7 @@ const run = promisify(execFile);
 
 /** The digest that a separate process computes in its own environment. */
 async function ofProcess(env: Record<string, string>): Promise<string> {
-  const args = ['--import', 'tsx', fileURLToPath(SCRIPT), ...ARGS];
+  const args = [fileURLToPath(SCRIPT), ...ARGS];
   const { stdout } = await run(process.execPath, args, { env: { PATH: process.env['PATH'], ...env } });
   return stdout;
 }
@@ -40,8 +40,7 @@ describe(`a plan is the same (${CLUSTERS} clusters, seed ${SEED})`, async () => 
   });
 
   it('in a worker thread', { timeout: TIMEOUT_MS }, async () => {
-    const source = `import('tsx/esm/api').then((api) => { api.register(); return import('${SCRIPT.href}'); })`;
-    const worker = new Worker(source, { eval: true, argv: ARGS });
+    const worker = new Worker(SCRIPT, { argv: ARGS });
     const answer = await new Promise<string>((resolve, reject) => {
       worker.once('message', resolve);
       worker.once('error', reject);

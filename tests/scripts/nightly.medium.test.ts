@@ -42,7 +42,7 @@ function runNightly(...parts: string[]) {
     'sim:planted': 'exit 0',
   };
   writeFileSync(join(cwd, 'package.json'), JSON.stringify({ scripts }));
-  const args = ['--import', import.meta.resolve('tsx'), join(ROOT, 'scripts/nightly.ts'), ...parts];
+  const args = [join(ROOT, 'scripts/nightly.ts'), ...parts];
   return spawnSync(process.execPath, args, { cwd, encoding: 'utf8' });
 }
 

@@ -47,8 +47,8 @@ function commit(): void {
 }
 
 function release(...args: string[]): { code: number | null; out: string; error: string } {
-  const script = [join(ROOT, 'node_modules', 'tsx', 'dist', 'cli.mjs'), join(ROOT, 'scripts', 'release.ts')];
-  const { status, stdout, stderr } = spawnSync(process.execPath, [...script, ...args], {
+  const script = join(ROOT, 'scripts', 'release.ts');
+  const { status, stdout, stderr } = spawnSync(process.execPath, [script, ...args], {
     cwd: project,
     encoding: 'utf8',
     env: { ...process.env, GITHUB_REPOSITORY: undefined },

@@ -65,8 +65,7 @@ export type Report = (scene: string, result: Result) => void;
 
 /** Starts a program of this folder, which gets its settings as JSON. */
 export function spawnProgram(file: string, settings: object): Process {
-  const env = file.endsWith('.ts') ? { NODE_OPTIONS: `--import ${import.meta.resolve('tsx')}` } : {};
-  return new Process([JSON.stringify(settings)], env, join(import.meta.dirname, file));
+  return new Process([JSON.stringify(settings)], {}, join(import.meta.dirname, file));
 }
 
 /** While this file exists, the handlers of evenkeel's workers have no database, or shard 5 ends their processes. */

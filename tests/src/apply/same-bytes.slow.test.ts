@@ -14,7 +14,7 @@ interface Printed {
 function printed(environment: Readonly<Record<string, string>>, ...seed: string[]): Promise<Printed> {
   const env = { ...process.env, TZ: 'UTC', LC_ALL: 'C', ...environment };
   return new Promise((resolve, reject) => {
-    execFile(process.execPath, ['--import', 'tsx', PROGRAM, ...seed], { env }, (error, stdout, stderr) => {
+    execFile(process.execPath, [PROGRAM, ...seed], { env }, (error, stdout, stderr) => {
       if (error !== null) {
         reject(error);
         return;

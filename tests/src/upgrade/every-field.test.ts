@@ -14,7 +14,7 @@ import {
 import { agreed, expectRecords, expectRows, startBrokers, worldOf } from './fixture-world.ts';
 import { parseClusterFile } from '../../../src/cluster-file/index.ts';
 
-// If this fails, use the new field in the scene, and run `npx tsx scripts/make-fixtures.mjs unreleased .`.
+// If this fails, use the new field in the scene, and run `node scripts/make-fixtures.mjs unreleased .`.
 test('some scene uses each field and event that release 0.3.0 lacks', () => {
   const scenes = SETS_OF_NEWEST_FORMATS.map((set) => readFixture<RestoredFixture>(set, 'every-field'));
   const unused = (table: FieldTable, rowsOf: (scene: RestoredFixture) => object | readonly object[]) =>

@@ -14,7 +14,7 @@ export const EXAMPLES = join(import.meta.dirname, '../../../examples');
 export function runExample(file: string, args: readonly unknown[], env = {}): Process {
   const program = new Process(
     args.map(String),
-    { NODE_OPTIONS: '--import tsx', ...env },
+    env,
     join(EXAMPLES, file),
   );
   onTestFinished(() => void program.child.kill('SIGKILL'));

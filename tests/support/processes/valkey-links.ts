@@ -32,7 +32,7 @@ export class ValkeyLinks {
       `const net = require('node:net'), { createConnection } = net;
        net.createConnection = (to, ...more) => createConnection({ ...to, localAddress: '${sourceOf(host)}' }, ...more);`,
     );
-    return { VALKEY_SERVER: wrapper, NODE_OPTIONS: `--require "${preload}" --import tsx` };
+    return { VALKEY_SERVER: wrapper, NODE_OPTIONS: `--require "${preload}"` };
   }
 
   /** Lets no more bytes pass between two hosts. Their connections stay open, and new ones get no answer. */

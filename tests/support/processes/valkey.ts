@@ -11,7 +11,6 @@ import { ValkeyLinks } from './valkey-links.ts';
 export const EXAMPLE = join(import.meta.dirname, '../../../examples/valkey');
 export const SERVER =
   process.env['VALKEY_SERVER'] ?? findProgram('valkey-server') ?? findProgram('redis-server');
-export const WITH_TSX = { NODE_OPTIONS: '--import tsx' };
 const SECRET = 'for the test';
 export const PASSWORD = 'of the "clients"';
 /** The servers of `h1` listen from 9,320 and its gates from 9,520, and so on. That is below `freePorts`, and only one test file uses these ports. */
@@ -56,7 +55,6 @@ export class ValkeyHosts {
 
   startAgent(id: string, more = {}): void {
     const env = {
-      ...WITH_TSX,
       EVENKEEL_ENDPOINTS: this.cluster.endpoints,
       EVENKEEL_CLUSTER_ID: this.cluster.clusterId,
       EVENKEEL_ID: id,

@@ -10,7 +10,7 @@ const CHILD = `
 `;
 
 it('a child of dev ends though its parent ended before the child was ready to notice', async () => {
-  const child = spawn(process.execPath, ['--import', 'tsx', '-e', CHILD], {
+  const child = spawn(process.execPath, ['-e', CHILD], {
     stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
   });
   onTestFinished(() => void child.kill('SIGKILL'));

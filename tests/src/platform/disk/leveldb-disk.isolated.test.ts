@@ -179,7 +179,7 @@ async function holder(path: string): Promise<ChildProcess> {
     } catch (error) {
       console.log(error.code);
     }`;
-  const child = spawn(process.execPath, ['--import', 'tsx', '--input-type=module', '-e', source], {
+  const child = spawn(process.execPath, ['--input-type=module', '-e', source], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   children.push(child);

@@ -9,5 +9,5 @@ it('a signal goes to its listener, and ends the process with the exit code of a 
     process.once('SIGINT', () => process.kill(process.pid, 'SIGTERM'));
     process.kill(process.pid, 'SIGINT');
     setTimeout(() => {}, 60_000);`;
-  expect(spawnSync(process.execPath, ['--import=tsx', '--input-type=module', '-e', script]).status).toBe(143);
+  expect(spawnSync(process.execPath, ['--input-type=module', '-e', script]).status).toBe(143);
 });

@@ -13,7 +13,7 @@ const CLUSTER = {
   resources: [{ name: 'orders', shards: 200 }],
   assignments: [],
 };
-const COMMAND = `"${process.execPath}" --import tsx src/main.ts plan -f - -o json`;
+const COMMAND = `"${process.execPath}" src/main.ts plan -f - -o json`;
 
 /** Runs the command in a shell with its output redirected. */
 function plan(redirect: string): { status: number | null; stderr: string } {
