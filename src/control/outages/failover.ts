@@ -9,7 +9,7 @@ import type { PassesOptions } from '../passes/runner.ts';
 import { Premises } from '../passes/premises.ts';
 import { writeEntries } from '../passes/write.ts';
 import { generateStepEntries, type PlacementCommand } from '../placement-rows.ts';
-import { factsOf } from '../planner/host.ts';
+import { factsOf } from '../planner/input.ts';
 
 /** How many rows are counted before other work gets a turn. */
 const COUNTS_PER_SLICE = 10_000;

@@ -109,29 +109,21 @@ export class WorkerPlanner implements PlannerHost {
   #callThread(name: CallName, input: () => PlanInput): Promise<unknown> {
     const ask = <Answer>(link: PlannerLink): Promise<Answer> =>
       link.ask({ call: name, params: { input: input(), facts: factsOf(this.#state) } });
-    switch (name) {
-      // A pass and a layout go ahead of the waiting questions, because each question may visit every shard.
-      case 'plan':
-        return this.#queue(async (link) => this.#open(link, await ask(link)), 'first');
-      case 'layOut': {
-        // The job lasts until the plan is closed, because a further layout would keep the thread from sending this one.
-        const { promise: opened, resolve, reject } = Promise.withResolvers<OpenPlan>();
-        const work = async (link: PlannerLink): Promise<void> => {
-          const open = this.#open(link, await ask(link));
-          await new Promise<void>((close) => resolve({ ...open, close }));
-        };
-        this.#queue(work, 'first').catch(reject);
-        return opened;
-      }
-      case 'fullPlan':
-      case 'standingPlan':
-        return this.#queue(async (link) => this.#readAll(link, await ask(link)));
-      // The findings need no rows, so they skip the queue.
-      case 'findings':
-        return this.#link === null ? Promise.resolve([]) : ask(this.#link);
-      default:
-        return this.#queue(ask);
-    }
+    // The findings need no rows, so they skip the queue.
+    if (name === 'findings') return this.#link === null ? Promise.resolve([]) : ask(this.#link);
+    if (name === 'fullPlan' || name === 'standingPlan')
+      return this.#queue(async (link) => this.#readAll(link, await ask(link)));
+    if (name !== 'plan' && name !== 'layOut') return this.#queue(ask);
+    // A pass and a layout go ahead of the waiting questions, because each question may visit every shard.
+    if (name === 'plan') return this.#queue(async (link) => this.#open(link, await ask(link)), 'first');
+    // A layout's job lasts until it is closed, because a further layout would keep the thread from sending this one.
+    const { promise: opened, resolve, reject } = Promise.withResolvers<OpenPlan>();
+    const work = async (link: PlannerLink): Promise<void> => {
+      const open = this.#open(link, await ask(link));
+      await new Promise<void>((close) => resolve({ ...open, close }));
+    };
+    this.#queue(work, 'first').catch(reject);
+    return opened;
   }
 
   /** Starts the thread and the feed of its rows, unless they run. */

@@ -5,7 +5,7 @@ import type { AssignmentRow } from '../../state/index.ts';
 import { countRows } from '../passes/stats.ts';
 import type { PassesOptions } from '../passes/runner.ts';
 import { generateStepEntries } from '../placement-rows.ts';
-import { factsOf } from '../planner/host.ts';
+import { factsOf } from '../planner/input.ts';
 import type { Liveness } from '../leases/liveness.ts';
 import type { OffsetBook } from './offset-book.ts';
 

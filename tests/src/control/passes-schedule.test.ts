@@ -201,8 +201,8 @@ describe('a caller that needs a current plan', () => {
 
   it('gets a plan that was asked for earlier if the planner read the state after the change', async () => {
     const { planner } = l.options;
-    const plan = planner.plan.bind(planner);
-    planner.plan = (input) => l.term.sleep(100).then(() => plan(input));
+    const call = planner.call.bind(planner);
+    planner.call = (name, input) => l.term.sleep(100).then(() => call(name, input));
     await run(50);
     l.state.write((state) => state.setLayout(layoutHeader({ id: 4 })));
     const current = outcomeOf(passes.results.current());

@@ -12,11 +12,7 @@ export const EXAMPLES = join(import.meta.dirname, '../../../examples');
 
 /** Runs an example until the test ends. */
 export function runExample(file: string, args: readonly unknown[], env = {}): Process {
-  const program = new Process(
-    args.map(String),
-    env,
-    join(EXAMPLES, file),
-  );
+  const program = new Process(args.map(String), env, join(EXAMPLES, file));
   onTestFinished(() => void program.child.kill('SIGKILL'));
   return program;
 }

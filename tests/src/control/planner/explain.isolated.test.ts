@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { layout, reasons } from '../../../../placement/layout/index.ts';
 import { InlinePlanner } from '../../../../src/control/index.ts';
-import { about, brokersOf, Fixture, input } from './fixture.ts';
+import { about, brokersOf, Fixture } from './fixture.ts';
 
 vi.mock('../../../../placement/layout/index.ts', { spy: true });
 

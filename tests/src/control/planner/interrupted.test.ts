@@ -5,7 +5,7 @@ import { isOptional, isServing } from '../../../../placement/model/index.ts';
 import { operatorCancel, operatorMove } from '../../../../placement/walk/index.ts';
 import { readClusterFile } from '../../../../src/cluster-file/index.ts';
 import { toPlacementRow } from '../../../../src/control/placement-rows.ts';
-import { takeSnapshot } from '../../../../src/control/planner/host.ts';
+import { takeSnapshot } from '../../../../src/control/planner/input.ts';
 import { SCALE, scaled } from '../../../support/scale.ts';
 import { dice, randomCluster } from '../../../placement/support/random-cluster.ts';
 import { NO_REPORTS } from '../../../placement/support/rows.ts';

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { DEFAULT_POLICY, type Policy } from '../../../../placement/model/index.ts';
 import { operatorMove } from '../../../../placement/walk/index.ts';
 import { toPlacementRow } from '../../../../src/control/placement-rows.ts';
-import { takeSnapshot } from '../../../../src/control/planner/host.ts';
+import { takeSnapshot } from '../../../../src/control/planner/input.ts';
 import { SCALE, scaled } from '../../../support/scale.ts';
 import { randomCluster } from '../../../placement/support/random-cluster.ts';
 import { assignment, brokers, clusterOf, NO_REPORTS } from '../../../placement/support/rows.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { takeSnapshot } from '../../../../src/control/planner/host.ts';
+import { takeSnapshot } from '../../../../src/control/planner/input.ts';
 import { previewLayout } from '../../../../src/control/planner/preview.ts';
 import type { Intent } from '../../../../src/node/index.ts';
 import { HandState } from '../../../support/fakes/hand-state.ts';

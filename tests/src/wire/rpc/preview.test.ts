@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { takeSnapshot } from '../../../../src/control/planner/host.ts';
+import { takeSnapshot } from '../../../../src/control/planner/input.ts';
 import { previewLayout } from '../../../../src/control/planner/preview.ts';
 import { NO_REPORTS } from '../../../placement/support/rows.ts';
 import { AdminNode } from '../../../support/fakes/admin-node.ts';
