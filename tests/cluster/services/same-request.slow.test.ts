@@ -56,7 +56,7 @@ async function ask(address: string, options: RequestOptions = {}, body?: string 
   return { status: answer.statusCode, body: await text(answer) };
 }
 
-function served(listener: RequestListener): Mount {
+function served(listener: (...args: Parameters<RequestListener>) => unknown): Mount {
   return (worker, server) =>
     worker.serve(server.on('request', listener), { resource: 'one', key: () => 'a' });
 }
