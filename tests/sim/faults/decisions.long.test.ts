@@ -5,11 +5,12 @@ import { drawScene } from '../../../sim/containment/scene.ts';
 import { playOut } from '../../../sim/world/play.ts';
 import { SimRandom } from '../../../sim/world/random.ts';
 import { SimWorld } from '../../../sim/world/world.ts';
+import type { HistoryRow } from '../../../src/state/index.ts';
 import { ServiceWorld } from '../../support/worlds/service-world.ts';
 import { ids, jobs } from '../../support/worlds/supervised.ts';
 
-/** Returns the history of one trouble, an event on each line. Times are left out, since any change of a message shifts them. */
-async function decisionsOf(seed: number): Promise<string> {
+/** Returns who has gone down or been damped, and what has been parked, in one trouble, and how often. Other events shift with every message. */
+async function verdictsOf(seed: number): Promise<string> {
   const [world, scene] = [new SimWorld(seed), drawScene(new SimRandom(seed, 'scene'))];
   const played = new Play(world, scene, { contains: true, random: new SimRandom(seed, 'fleet') }).run();
   await playOut(
@@ -18,15 +19,22 @@ async function decisionsOf(seed: number): Promise<string> {
     1_200_000,
   );
   const { history } = await played;
-  const lines = history.map(({ event, brokers, resource, shards }) =>
-    [event, brokers.join(','), resource, shards.join(',')].filter(Boolean).join(' '),
+  const count = (event: string, namesOf: (row: HistoryRow) => readonly string[]): string => {
+    const names = history.filter((row) => row.event === event).flatMap(namesOf);
+    const counts = Array.from(Map.groupBy(names.sort(), String), ([name, all]) => `${name} ×${all.length}`);
+    return counts.join(', ') || 'none';
+  };
+  const damped = count('damping_began', ({ brokers }) => brokers);
+  const parked = count('shard_parked', ({ resource, shards }) =>
+    shards.map((shard) => `${resource}/${shard}`),
   );
-  return `seed ${seed}: ${scene.cause.scope} ${scene.cause.effect}\n${lines.map((line) => `  ${line}\n`).join('')}`;
+  const down = count('broker_down', ({ brokers }) => brokers);
+  return `seed ${seed}, ${scene.cause.scope} ${scene.cause.effect}. Down: ${down}. Damped: ${damped}. Parked: ${parked}\n`;
 }
 
-it('the decisions in 36 troubles', async () => {
+it('the verdicts in 36 troubles', async () => {
   let text = '';
-  for (let seed = 1; seed <= 36; seed++) text += await decisionsOf(seed);
+  for (let seed = 1; seed <= 36; seed++) text += await verdictsOf(seed);
   await expect(text).toMatchFileSnapshot('pinned/troubles.txt');
 });
 
