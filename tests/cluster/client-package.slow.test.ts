@@ -78,6 +78,18 @@ it('the client has the version and the exports of `evenkeel/client`', () => {
   expect(node(alone, '-p', `require('@evenkeel/client/package.json').version`)).toBe(VERSION);
 });
 
+// Jest cannot require an ES module without a flag, which is why the package has bundles of CommonJS.
+it('Jest requires both entries with its default settings', () => {
+  const test = `test('loads', () => {
+    expect(require('@evenkeel/client').joinCluster).toBeInstanceOf(Function);
+    expect(require('@evenkeel/client/postgres').postgresStore).toBeInstanceOf(Function);
+  });`;
+  writeFileSync(join(alone, 'loads.test.js'), test);
+  const jest = join(ROOT, 'node_modules/jest/bin/jest.js');
+  const report = node(alone, jest, '--config', '{}', '--no-cache', '--json');
+  expect(JSON.parse(report)).toMatchObject({ numPassedTests: 1, success: true });
+});
+
 it('its README links only to files of the package', () => {
   const links = readFileSync(join(PACKAGE, 'README.md'), 'utf8').match(/(?<=\]\()[^)]+/g)!;
   expect(links.filter((link) => !existsSync(join(PACKAGE, link)))).toEqual([]);
