@@ -172,9 +172,8 @@ const keyLoads = message({
       /** The number of its shard. */
       shard: integer,
       error: remarkOrEmpty,
-      /** How many keys have failed since the last success. `inARow` replaces it, if that is given. */
+      /** How many keys have failed since the last success. */
       keys: integer,
-      inARow: optional(integer),
       /** Until the first success: the most keys that have failed in a row, also in shards that have left since. */
       mostKeys: optional(integer),
       /** When the first of those failed loads began. */

@@ -44,7 +44,7 @@ function inClusterTime(
 ): Omit<WorkerKeyLoads, 'broker'> {
   const loadedAtMs = loaded ? [nowMs - loaded.agoMs] : [];
   if (failed === undefined) return { resource, loadedAtMs };
-  const { agoMs, firstAgoMs, keys, inARow = keys, ...facts } = failed;
+  const { agoMs, firstAgoMs, ...facts } = failed;
   const times = { atMs: nowMs - agoMs, firstAtMs: nowMs - firstAgoMs };
-  return { resource, loadedAtMs, failed: { ...facts, ...times, keys: inARow } };
+  return { resource, loadedAtMs, failed: { ...facts, ...times } };
 }
