@@ -3,7 +3,7 @@
  *   npm run bench -- kafka [--partitions 200000] [--brokers 200] [--new 20] [--removed 0] [--topic-sizes 6,12,24]
  *     [--only leaders|remove] [--placer zookeeper|kraft] [--log-dirs] [--release DIRECTORY]
  */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -135,32 +135,28 @@ async function timed<T>(name: string, work: () => T | Promise<T>): Promise<T> {
   return result;
 }
 
-const directory = mkdtempSync(join(tmpdir(), 'evenkeel-bench-'));
-try {
-  const path = join(directory, 'topics.txt');
-  const logDirs = join(directory, 'log-dirs.json');
-  const described = describeText(Number(values.partitions));
-  writeFileSync(path, described);
-  if (values['log-dirs'] === true) writeFileSync(logDirs, logDirsText(readTopics(described, path)));
-  const racks = new Map(Array.from({ length: brokers }, (_, id) => [id, `rack-${id % RACKS}`]));
-  const { partitions, changes, lowerBound, batches, after } = await timed('in all', async () => {
-    const listing = await timed('read', async () => readTopics(await readTextFile(path), path));
-    const { sizes } =
-      values['log-dirs'] === true
-        ? await timed('log dirs', async () => readLogDirs(await readTextFile(logDirs), logDirs))
-        : {};
-    const plan = await timed('plan', () =>
-      planReassignment(listing, { racks, sizes, only, remove: [...Array(Number(values.removed)).keys()] }),
-    );
-    await timed('write', () => writePlan(join(directory, 'plan'), renderFiles(plan)));
-    return timed('summary', () => summarisePlan(plan));
-  });
-  console.log(
-    `${partitions} partitions on ${brokers} brokers: ${changes.copies} copies (at least ${lowerBound.copies}), ` +
-      `${changes.leaderChanges} leader changes (at least ${lowerBound.leaderChanges}), ${batches.length} batches, ` +
-      `leader spread of the worst topic ${after.topicLeaderSpread}`,
+using directory = mkdtempDisposableSync(join(tmpdir(), 'evenkeel-bench-'));
+const path = join(directory.path, 'topics.txt');
+const logDirs = join(directory.path, 'log-dirs.json');
+const described = describeText(Number(values.partitions));
+writeFileSync(path, described);
+if (values['log-dirs'] === true) writeFileSync(logDirs, logDirsText(readTopics(described, path)));
+const racks = new Map(Array.from({ length: brokers }, (_, id) => [id, `rack-${id % RACKS}`]));
+const { partitions, changes, lowerBound, batches, after } = await timed('in all', async () => {
+  const listing = await timed('read', async () => readTopics(await readTextFile(path), path));
+  const { sizes } =
+    values['log-dirs'] === true
+      ? await timed('log dirs', async () => readLogDirs(await readTextFile(logDirs), logDirs))
+      : {};
+  const plan = await timed('plan', () =>
+    planReassignment(listing, { racks, sizes, only, remove: [...Array(Number(values.removed)).keys()] }),
   );
-  console.log(`peak memory: ${(process.resourceUsage().maxRSS / 1_024).toFixed(0)} MiB`);
-} finally {
-  rmSync(directory, { recursive: true });
-}
+  await timed('write', () => writePlan(join(directory.path, 'plan'), renderFiles(plan)));
+  return timed('summary', () => summarisePlan(plan));
+});
+console.log(
+  `${partitions} partitions on ${brokers} brokers: ${changes.copies} copies (at least ${lowerBound.copies}), ` +
+    `${changes.leaderChanges} leader changes (at least ${lowerBound.leaderChanges}), ${batches.length} batches, ` +
+    `leader spread of the worst topic ${after.topicLeaderSpread}`,
+);
+console.log(`peak memory: ${(process.resourceUsage().maxRSS / 1_024).toFixed(0)} MiB`);

@@ -114,7 +114,7 @@ function seatIfJoined(pass: Pass, row: Assignment, move: Move): void {
   if (!row.inSync.includes(move.to) || !pass.cluster.leaderServes(row)) return;
   if (move.drops !== null && !pass.mayDrop(row, move.drops)) return;
   const why = byRule('caught_up', `${move.to} has caught up`);
-  pass.write(row, move, finished(pass, row, move), { step: 'seat', why });
+  pass.write(row, move, fieldsAfterFinish(pass, row, move), { step: 'seat', why });
 }
 
 function fenceIfReady(pass: Pass, row: Assignment, { awaitsWork, ...staged }: Move): void {
@@ -162,12 +162,12 @@ function cutOver(pass: Pass, row: Assignment, move: Move): void {
       leader: move.to,
       inSync: inSyncAfterCutOver(pass, row, last),
       state: 'assigning',
-      ...finished(pass, row, move),
+      ...fieldsAfterFinish(pass, row, move),
     },
     { step: 'cutOver', opensEpoch: true, requires: [pass.needs(move.to)], why },
   );
 }
 
-function finished(pass: Pass, row: Assignment, move: Move): Partial<DecidedAssignment> {
+function fieldsAfterFinish(pass: Pass, row: Assignment, move: Move): Partial<DecidedAssignment> {
   return { move: null, failedMoves: 0, failures: pass.failures(row).filter(({ to }) => to !== move.to) };
 }

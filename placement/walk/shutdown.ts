@@ -24,7 +24,7 @@ type Stopping = 'workers' | 'brokers';
  */
 export function handOverForShutdown(pass: Pass, of: Stopping, aims: readonly AimRow[] = []): void {
   const { cluster } = pass;
-  if (![...cluster.brokers.values()].some(({ shutdown }) => shutdown === 'stopping')) return;
+  if (!cluster.brokers.values().some(({ shutdown }) => shutdown === 'stopping')) return;
   const aimedAt = new Map(aims.map(({ shard, leader }) => [shard, leader]));
   const successors = new Successors(pass);
   for (const row of rowsInTurn(pass, of)) {

@@ -4,7 +4,7 @@ import {
   BY_HAND,
   changeAfterConfirmation,
   changeAfterSync,
-  changed,
+  rowAfterChange,
   clusterFile,
   compareShards,
   inSyncEvent,
@@ -198,7 +198,7 @@ export class WhatIfCluster extends Cluster {
 
   /** Applies a change that a broker reports to a row. `null` changes nothing. */
   change(row: Assignment, change: RowChange | null, { opensEpoch } = { opensEpoch: false }): void {
-    if (change !== null) this.put(this.#notingLapses(changed(row, change, { opensEpoch }), row));
+    if (change !== null) this.put(this.#notingLapses(rowAfterChange(row, change, { opensEpoch }), row));
   }
 
   #notingLapses(next: Assignment, before: Assignment | undefined): Assignment {

@@ -13,7 +13,7 @@ import {
   patchLabels,
   policyEvent,
   readmitted,
-  renamed,
+  withName,
   resourceEvent,
   resourceId,
   resourceKey,
@@ -335,7 +335,7 @@ function putResources(cluster: WhatIfCluster, rows: ReadonlyMap<string, Resource
 }
 
 function rename(cluster: WhatIfCluster, from: string, name: string): void {
-  const resource = renamed(resourceAt(cluster, from), name);
+  const resource = withName(resourceAt(cluster, from), name);
   const key = resourceKey(resource);
   if (cluster.resources.has(key)) throw new EventRefused(`resource ${key} already exists`);
   cluster.setResource(key, resource);

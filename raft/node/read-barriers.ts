@@ -124,9 +124,7 @@ export class ReadBarriers {
       return;
     }
     barrier.index = index;
-    barrier.group = this.#confirmed.get(index) ?? new Set();
-    barrier.group.add(barrier);
-    this.#confirmed.set(index, barrier.group);
+    barrier.group = this.#confirmed.getOrInsert(index, new Set()).add(barrier);
   }
 
   #resolve(barrier: Barrier, index: number): void {

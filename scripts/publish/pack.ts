@@ -3,10 +3,10 @@ import {
   cpSync,
   existsSync,
   mkdirSync,
+  mkdtempDisposableSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
-  rmSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -44,12 +44,9 @@ export function pack(folder: string, parts: readonly Part[], repository: Reposit
     if (process.env['GITHUB_ACTIONS'] === undefined) run('npm', ['run', 'prepare', '--ignore-scripts=false']);
   }
   mkdirSync(folder, { recursive: true });
-  const scratch = mkdtempSync(join(tmpdir(), 'evenkeel-pack-'));
-  try {
-    for (const part of parts) PARTS[part]({ folder: resolve(folder), scratch, version, repository });
-  } finally {
-    rmSync(scratch, { recursive: true, force: true });
-  }
+  using scratch = mkdtempDisposableSync(join(tmpdir(), 'evenkeel-pack-'));
+  for (const part of parts)
+    PARTS[part]({ folder: resolve(folder), scratch: scratch.path, version, repository });
   seal(folder, { version, isWhole, ...repository });
 }
 

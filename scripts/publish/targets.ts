@@ -1,6 +1,6 @@
 // Publishes the files of a release. Each step first looks at what is there, so it can be repeated after a failure: it skips a file
 // that is published already, and refuses to replace another file of the same version.
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempDisposableSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ARCHITECTURES, type ReleaseFolder } from './files.ts';
@@ -87,25 +87,21 @@ function publishImage(folder: ReleaseFolder): void {
       ({ digest }) => `${image}@${digest}`,
     );
   publishOnce(name, found === null ? null : listedIn(found).join() === parts.join(), () => {
-    const scratch = mkdtempSync(join(tmpdir(), 'evenkeel-list-'));
+    using scratch = mkdtempDisposableSync(join(tmpdir(), 'evenkeel-list-'));
     const manifest = (...args: string[]): string =>
       run('buildah', [
         '--storage-driver=vfs',
         '--root',
-        join(scratch, 'store'),
+        join(scratch.path, 'store'),
         '--runroot',
-        join(scratch, 'run'),
+        join(scratch.path, 'run'),
         'manifest',
         ...args,
       ]);
-    try {
-      manifest('create', 'list');
-      for (const part of parts) manifest('add', tls, 'list', `docker://${part}`);
-      // Only Docker's format keeps the health check.
-      manifest('push', tls, '--format=v2s2', '--all=false', 'list', `docker://${name}`);
-    } finally {
-      rmSync(scratch, { recursive: true, force: true });
-    }
+    manifest('create', 'list');
+    for (const part of parts) manifest('add', tls, 'list', `docker://${part}`);
+    // Only Docker's format keeps the health check.
+    manifest('push', tls, '--format=v2s2', '--all=false', 'list', `docker://${name}`);
   });
 }
 
@@ -125,27 +121,23 @@ function publishChart(folder: ReleaseFolder): void {
   checkDestination(folder, charts);
   const path = folder.path('chart.tgz');
   const flags = isLocal(charts) ? ['--plain-http'] : [];
-  const scratch = mkdtempSync(join(tmpdir(), 'evenkeel-chart-'));
-  try {
-    const pull = [
-      'pull',
-      `oci://${charts}/evenkeel`,
-      '--version',
-      version,
-      '--destination',
-      scratch,
-      ...flags,
-    ];
-    const isSame =
-      lookUp('helm', pull, NOT_IN_REGISTRY) === null
-        ? null
-        : readFileSync(join(scratch, `evenkeel-${version}.tgz`)).equals(readFileSync(path));
-    publishOnce(`${charts}/evenkeel:${version}`, isSame, () =>
-      run('helm', ['push', path, `oci://${charts}`, ...flags]),
-    );
-  } finally {
-    rmSync(scratch, { recursive: true, force: true });
-  }
+  using scratch = mkdtempDisposableSync(join(tmpdir(), 'evenkeel-chart-'));
+  const pull = [
+    'pull',
+    `oci://${charts}/evenkeel`,
+    '--version',
+    version,
+    '--destination',
+    scratch.path,
+    ...flags,
+  ];
+  const isSame =
+    lookUp('helm', pull, NOT_IN_REGISTRY) === null
+      ? null
+      : readFileSync(join(scratch.path, `evenkeel-${version}.tgz`)).equals(readFileSync(path));
+  publishOnce(`${charts}/evenkeel:${version}`, isSame, () =>
+    run('helm', ['push', path, `oci://${charts}`, ...flags]),
+  );
 }
 
 function publishNotes(folder: ReleaseFolder): void {

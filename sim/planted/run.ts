@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempDisposableSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs, promisify } from 'node:util';
@@ -31,33 +31,29 @@ function edit(tree: string, { file, find, replace }: Edit): boolean {
 }
 
 async function plant(planted: PlantedFault): Promise<Outcome> {
-  const tree = mkdtempSync(join(tmpdir(), 'evenkeel-planted-'));
-  try {
-    for (const part of PARTS) cpSync(join(ROOT, part), join(tree, part), { recursive: true });
-    symlinkSync(join(ROOT, 'node_modules'), join(tree, 'node_modules'));
-    const stale = planted.edits.find((each) => !edit(tree, each));
-    if (stale !== undefined) return { foundAt: null, detail: `does not fit ${stale.file}` };
-    const built = await attempt('npm', ['run', '--silent', 'build:sim'], tree);
-    if (built.code !== 0) return { foundAt: null, detail: `no build: ${built.output}` };
-    const args = ['dist-sim/main.js', '--stop', '--jobs', '1'];
-    if (planted.target === 'raft') args.push('--raft');
-    if (planted.only !== undefined) args.push('--only', planted.only);
-    const played = await attempt(process.execPath, [...args, '--seeds', String(planted.seeds)], tree);
-    const found = /FAILED seed (\d+)/.exec(played.output)?.[1];
-    if (found !== undefined) {
-      const control = await attempt(process.execPath, [...args, '--seed', found], ROOT);
-      if (control.code !== 0) {
-        const detail = `seed ${found} fails without the fault too: ${firstReason(control.output)}`;
-        return { foundAt: null, detail };
-      }
-      return { foundAt: Number(found), detail: firstReason(played.output) };
+  using tree = mkdtempDisposableSync(join(tmpdir(), 'evenkeel-planted-'));
+  for (const part of PARTS) cpSync(join(ROOT, part), join(tree.path, part), { recursive: true });
+  symlinkSync(join(ROOT, 'node_modules'), join(tree.path, 'node_modules'));
+  const stale = planted.edits.find((each) => !edit(tree.path, each));
+  if (stale !== undefined) return { foundAt: null, detail: `does not fit ${stale.file}` };
+  const built = await attempt('npm', ['run', '--silent', 'build:sim'], tree.path);
+  if (built.code !== 0) return { foundAt: null, detail: `no build: ${built.output}` };
+  const args = ['dist-sim/main.js', '--stop', '--jobs', '1'];
+  if (planted.target === 'raft') args.push('--raft');
+  if (planted.only !== undefined) args.push('--only', planted.only);
+  const played = await attempt(process.execPath, [...args, '--seeds', String(planted.seeds)], tree.path);
+  const found = /FAILED seed (\d+)/.exec(played.output)?.[1];
+  if (found !== undefined) {
+    const control = await attempt(process.execPath, [...args, '--seed', found], ROOT);
+    if (control.code !== 0) {
+      const detail = `seed ${found} fails without the fault too: ${firstReason(control.output)}`;
+      return { foundAt: null, detail };
     }
-    const detail =
-      played.code === 0 ? `not found in ${planted.seeds} seeds` : `no run: ${played.output.slice(-2_000)}`;
-    return { foundAt: null, detail };
-  } finally {
-    rmSync(tree, { recursive: true, force: true });
+    return { foundAt: Number(found), detail: firstReason(played.output) };
   }
+  const detail =
+    played.code === 0 ? `not found in ${planted.seeds} seeds` : `no run: ${played.output.slice(-2_000)}`;
+  return { foundAt: null, detail };
 }
 
 function firstReason(output: string): string {

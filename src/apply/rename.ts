@@ -1,4 +1,4 @@
-import { isService, renamed, resourceKey, shardKey, stopsRenamed } from '../../placement/model/index.ts';
+import { isService, withName, resourceKey, shardKey, stopsRenamed } from '../../placement/model/index.ts';
 import { awaitedProblem, namedResource, type Command } from '../command/index.ts';
 import { countBytes, type ClusterState, type ResourceRow } from '../state/index.ts';
 import { growthProblem } from './growth.ts';
@@ -18,7 +18,7 @@ export function* renameResource(
     return refuse('refused', `${resourceKey(before)} is for workers, which know it by this name`);
   const awaited = awaitedProblem(state);
   if (awaited !== null) return refuse('refused', awaited);
-  const after = renamed(before, command.to);
+  const after = withName(before, command.to);
   const key = resourceKey(after);
   if (state.resources.has(key)) return refuse('already_exists', `${key} already exists: choose another name`);
   const longer = namesBytes(key, after.id) - namesBytes(resourceKey(before), before.id);
@@ -30,7 +30,7 @@ export function* renameResource(
 
 /** Writes a resource and its rows under a name that is free. */
 export function* moveToName(state: ClusterState, before: ResourceRow, name: string): Sliced<void> {
-  const after = renamed(before, name);
+  const after = withName(before, name);
   // The rows get a generation that was never used, so that a late step or report for an earlier shard of this
   // name is refused.
   const generation = state.maxGeneration + 1;

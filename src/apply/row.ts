@@ -1,5 +1,5 @@
 import {
-  changed,
+  rowAfterChange,
   hasFeature,
   isServing,
   splitShard,
@@ -29,7 +29,7 @@ export function rewrite(
   patch: RowPatch,
   { opensEpoch = false, keepsLog }: RewriteOptions = {},
 ): void {
-  const written = changed(row, patch, { opensEpoch, epochFloor: state.epochFloor });
+  const written = rowAfterChange(row, patch, { opensEpoch, epochFloor: state.epochFloor });
   const next = notingLapses(state, written, row, keepsLog);
   state.putAssignment(next.drained && !keepsDrained(row, next) ? { ...next, drained: false } : next);
 }
@@ -54,7 +54,7 @@ export function notingLapses<Row extends Assignment>(
 export function tellMinInSync(state: ClusterState, row: AssignmentRow, minInSync = 1): void {
   if (!hasFeature(state, 'lapsedCopies')) return state.putAssignment(row);
   const { eligible: _eligible, ...plain } = row;
-  state.putAssignment(changed(row.inSync.length < minInSync ? row : plain, {}, { opensEpoch: false }));
+  state.putAssignment(rowAfterChange(row.inSync.length < minInSync ? row : plain, {}, { opensEpoch: false }));
 }
 
 /**

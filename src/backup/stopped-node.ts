@@ -31,11 +31,8 @@ export interface Place {
  */
 export async function backupOfDirectory(place: Place): Promise<Buffer> {
   const opened = await openNode(place);
-  try {
-    return await buildBackup(opened, place);
-  } finally {
-    await opened.storage.close();
-  }
+  await using _storage = opened.storage;
+  return await buildBackup(opened, place);
 }
 
 /** Opens and locks the directory of a node, whichever node that is. */

@@ -132,7 +132,7 @@ function* changesOfSelection(
   command: CommandOf<'alterResources' | 'deleteResources'>,
 ): Steps<ResourceChange[] | Refusal> {
   const { kind, selector } = command.selection;
-  const rows = yield* selected(state, command.selection);
+  const rows = yield* selectRows(state, command.selection);
   if (rows.length === 0) {
     const none = `no ${kind ?? 'resource'}`;
     return {
@@ -165,11 +165,11 @@ function* differences(
     if (!changesNothing(change)) changes.push(change);
     yield;
   }
-  const others = prune === null ? [] : yield* selected(state, prune);
+  const others = prune === null ? [] : yield* selectRows(state, prune);
   return changes.concat(others.filter((row) => !listed.has(resourceKey(row))).map(deleting));
 }
 
-function* selected({ resources }: ResourceState, selection: Selection): Steps<ResourceRow[]> {
+function* selectRows({ resources }: ResourceState, selection: Selection): Steps<ResourceRow[]> {
   const isSelected = selects(selection);
   const rows: ResourceRow[] = [];
   for (const row of resources.values()) {

@@ -150,13 +150,13 @@ function concerns(leaderTerm: LeaderTerm, state: StateView, timings: BrokerTimin
     nowMs: leaderTerm.nowMs(),
     ...(spared.length > 0 && { spared }),
     ...(plan?.stops && { stops: plan.stops }),
-    blocked: blocked(leaderTerm),
+    blocked: findBlocked(leaderTerm),
     unheard,
     downAfterMs: leaderTerm.leases.liveness.patience * usualWaitMs(timings, state),
   };
 }
 
-function blocked(leaderTerm: LeaderTerm): BlockedPlacement {
+function findBlocked(leaderTerm: LeaderTerm): BlockedPlacement {
   const plan = leaderTerm.passes.results.last?.plan;
   const found = [
     ...Array.from(plan?.waiting ?? []).filter(([reason]) => BLOCKING.has(reason)),

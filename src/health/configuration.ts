@@ -61,7 +61,7 @@ function compare(answers: readonly Answer[], setting: string): Difference[] {
   const byValue = new Map<string, string[]>();
   for (const { member, settings } of answers) {
     const value = settings[setting];
-    if (value !== undefined) byValue.set(value, [...(byValue.get(value) ?? []), member]);
+    if (value !== undefined) byValue.getOrInsert(value, []).push(member);
   }
   const [first, ...rest] = [...byValue].sort(
     ([, a], [, b]) => b.length - a.length || compareStrings(a[0]!, b[0]!),

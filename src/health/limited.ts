@@ -47,7 +47,7 @@ export async function limitedChecks(
       },
     ];
   const isOwn = ({ resource }: { readonly resource: string }): boolean => scope.hasResource(resource);
-  const own = narrowed(conditions, scope);
+  const own = observedInScope(conditions, scope);
   const lacking = lackingCopies(state, await countReplication(state, clock)).filter(isOwn);
   return withHalts([
     note,
@@ -65,7 +65,7 @@ export async function limitedChecks(
  * Returns a view of the state with only the workers in scope, from which the labels of other resources are
  * removed.
  */
-function narrowed({ state, observed }: Conditions, scope: Scope): Observed {
+function observedInScope({ state, observed }: Conditions, scope: Scope): Observed {
   const brokers = new Map<string, BrokerRow>();
   /**
    * The workers that serve only resources in scope. The last error of any other worker is hidden, because it

@@ -70,8 +70,8 @@ export async function modeChecks(
   }
   const title = modes.every(({ ok }) => ok) && modesTitle(state);
   return [
-    ...joined('modes', modes).map((check) => ({ ...check, ...(title && { title }) })),
-    ...joined('settings', settings),
+    ...findingOfLines('modes', modes).map((check) => ({ ...check, ...(title && { title }) })),
+    ...findingOfLines('settings', settings),
   ];
 }
 
@@ -93,7 +93,7 @@ function modesTitle({ brokers, copies }: StateView): string | undefined {
     : `Some ${noun}s are ${words.join(' or ')}`;
 }
 
-function joined(name: Finding['name'], lines: readonly Line[]): Finding[] {
+function findingOfLines(name: Finding['name'], lines: readonly Line[]): Finding[] {
   if (lines.length === 0) return [];
   const details = lines.toSorted((a, b) => Number(a.ok) - Number(b.ok)).map(({ detail }) => detail);
   return [

@@ -44,10 +44,10 @@ function doubleNote(double: NonNullable<Concerns['doubles']>[number]): Note {
 }
 
 function zoneNotes(brokers: readonly BrokerRow[]): Note[] {
-  const zones = [...grouped(brokers, ({ zone }) => zone)].sort(([, a], [, b]) => b.length - a.length);
+  const zones = [...Map.groupBy(brokers, ({ zone }) => zone)].sort(([, a], [, b]) => b.length - a.length);
   const named = zones.flatMap(([zone]) => zone ?? []);
   // The largest zone of each spelling is taken to be the right one.
-  const spellings = grouped(named, plain);
+  const spellings = Map.groupBy(named, plain);
   return zones.flatMap(([zone, rows]): Note[] => {
     const who = `${firstOf(rows.map(({ id }) => id))} ${rows.length === 1 ? 'has' : 'have'}`;
     const note = (text: string, like?: string): Note[] => [
@@ -65,7 +65,7 @@ function zoneNotes(brokers: readonly BrokerRow[]): Note[] {
 }
 
 function idNotes(brokers: readonly BrokerRow[]): Note[] {
-  return [...grouped(brokers, ({ id }) => id.toLowerCase()).values()].flatMap(([first, ...others]) =>
+  return [...Map.groupBy(brokers, ({ id }) => id.toLowerCase()).values()].flatMap(([first, ...others]) =>
     others.map(({ id }) => ({
       text: `the ids ${first!.id} and ${id} differ only in case, and count as two brokers`,
       facts: [fact('id_doubtful', { broker: id, like: first!.id })],
@@ -76,14 +76,4 @@ function idNotes(brokers: readonly BrokerRow[]): Note[] {
 /** Returns a name without what people vary by accident: case, spaces, quotes and separators. */
 function plain(name: string): string {
   return (name.toLowerCase().match(/\p{L}+|\d+/gu) ?? []).join(' ').replaceAll(/(?<=\p{L}) (?=\p{L})/gu, '');
-}
-
-function grouped<T, K>(all: readonly T[], keyOf: (each: T) => K): Map<K, T[]> {
-  const groups = new Map<K, T[]>();
-  for (const each of all) {
-    const group = groups.get(keyOf(each)) ?? [];
-    groups.set(keyOf(each), group);
-    group.push(each);
-  }
-  return groups;
 }

@@ -13,9 +13,10 @@ export class Failover {
     const leader = replicas[0]!;
     add(this.#leaders, leader);
     if (replicas.length < 2) return;
-    let successors = this.#successors.get(leader);
-    if (successors === undefined) this.#successors.set(leader, (successors = new Map<number, number>()));
-    add(successors, replicas[1]!);
+    add(
+      this.#successors.getOrInsertComputed(leader, () => new Map()),
+      replicas[1]!,
+    );
   }
 
   /** Returns how many partitions each broker leads after the given broker has failed. */

@@ -54,9 +54,7 @@ async function takeFigures(state: StateView, clock: Clock): Promise<PlacementFig
   for (const { move } of state.moving.values()) {
     if (move === null) continue;
     const { step, reason } = move;
-    const row = moves.get(`${step} ${reason}`) ?? { step, reason, count: 0 };
-    row.count += 1;
-    moves.set(`${step} ${reason}`, row);
+    moves.getOrInsert(`${step} ${reason}`, { step, reason, count: 0 }).count += 1;
   }
   const spreads = await countSpreads(state, clock);
   const replication = await countReplication(state, clock);

@@ -62,7 +62,7 @@ export interface ControlNode {
   wallClocks(): ClockStatus;
   raftStatus(): RaftStatusView;
   /** Whether this follower lacks committed entries, and gets none. It finds out only while it is asked every few seconds. */
-  isLeftBehind?(): boolean;
+  checkLeftBehind?(): boolean;
   /** Returns the members that reply to this Raft leader, but whose logs stand still. */
   standingStill?(): readonly StillMember[];
 }

@@ -174,8 +174,8 @@ export class LocalNode implements ControlNode {
     serveToPeers(this.#peers, this.#options.clock, service, run);
   }
 
-  isLeftBehind(): boolean {
-    return this.#standstill.isLeftBehind();
+  checkLeftBehind(): boolean {
+    return this.#standstill.checkLeftBehind();
   }
 
   /** Ends the node's own timers. */

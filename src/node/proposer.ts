@@ -102,7 +102,7 @@ export class Proposer {
           if (!maySendAgain(error, options)) throw unknown ?? error;
           if (error instanceof SilentLeader) unknown = error;
         }
-        if (result !== null) return proposed(result, unknown);
+        if (result !== null) return valueOrThrow(result, unknown);
       }
       // Without a leader there is nobody to retry with, so only an election or the deadline ends the wait.
       const leftMs = lastTryAtMs - clock.now();
@@ -267,7 +267,7 @@ function decodeForwarded(data: Uint8Array): CommandEnvelope {
  * Returns the value of a command's result, or throws its error.
  * @param unknown Why an earlier attempt may have taken effect, or `null` if there was none.
  */
-function proposed(result: CommandResult, unknown: SilentLeader | null): Proposed {
+function valueOrThrow(result: CommandResult, unknown: SilentLeader | null): Proposed {
   if (result.ok) return { revision: result.revision, value: result.value };
   // After an earlier attempt, an expired session means an unknown outcome: that attempt may have taken effect
   // before the session was dropped.

@@ -34,7 +34,7 @@ export class Standstill {
   }
 
   /** Whether this node is left behind. A watch makes no reads from which the node could tell, so it must ask again and again. */
-  isLeftBehind(): boolean {
+  checkLeftBehind(): boolean {
     this.#interestUntilTick = this.#tick + INTEREST_TICKS;
     this.#run();
     return this.#stillTicks >= STILL_TICKS;

@@ -16,9 +16,7 @@ type Brokers = Pick<ReadonlyMap<string, Pick<Broker, 'unreachable'>>, 'get'>;
 /** Returns a sentence for each unreachable broker, and then one for each further link that fails. */
 export function linkLines(links: readonly Link[], brokers: Brokers): string[] {
   const isUnreachable = ({ to }: Link): boolean => brokers.get(to)?.unreachable === true;
-  const byTarget = new Map<string, Link[]>();
-  for (const link of links.filter(isUnreachable))
-    byTarget.set(link.to, [...(byTarget.get(link.to) ?? []), link]);
+  const byTarget = Map.groupBy(links.filter(isUnreachable), ({ to }) => to);
   return [
     ...Array.from(byTarget, ([to, all]) => {
       const { address, reason } = all[0]!;

@@ -64,7 +64,7 @@ type Texts = 'detail' | 'because';
 type Worded<Row> = Omit<Row, Texts> & Pick<HistoryEvent, Texts>;
 
 /** Returns a stored event with sentences in place of its phrases. */
-export function worded<Row extends Pick<HistoryRow, Texts | 'event'>>(
+export function withSentences<Row extends Pick<HistoryRow, Texts | 'event'>>(
   row: Row,
   ofServices = false,
 ): Worded<Row> {
@@ -76,7 +76,7 @@ export function worded<Row extends Pick<HistoryRow, Texts | 'event'>>(
 }
 
 /**
- * Returns `worded` for the events of a cluster. An event gets the words of services if its resource is one. An event
+ * Returns `withSentences` for the events of a cluster. An event gets the words of services if its resource is one. An event
  * without a resource gets them if the cluster has only services.
  */
 export function wordingFor(
@@ -84,8 +84,8 @@ export function wordingFor(
 ): <Row extends Pick<HistoryRow, Texts | 'event' | 'resource'>>(row: Row) => Worded<Row> {
   let ofServices: boolean | undefined;
   return (row) => {
-    if (row.resource === null) return worded(row, (ofServices ??= areServices(cluster)));
-    return worded(row, areServices(cluster, [row.resource]));
+    if (row.resource === null) return withSentences(row, (ofServices ??= areServices(cluster)));
+    return withSentences(row, areServices(cluster, [row.resource]));
   };
 }
 

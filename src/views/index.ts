@@ -20,7 +20,7 @@ export { completeFrom, filterHistory, type HistoryFilter } from './history.ts';
 export { runningList } from './running-count.ts';
 export { countRules, type RulesRow } from './rules.ts';
 export { sumShardLoad, type LoadedShard, type LoadFigures } from './shard-load.ts';
-export { worded, wordingFor } from './history-text.ts';
+export { withSentences, wordingFor } from './history-text.ts';
 export { areServices } from './services.ts';
 export { countZoneFigures, rankShares, withShares } from './shares.ts';
 export { STOP_HARMS, stopObstacles } from './stop-cost.ts';

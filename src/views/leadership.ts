@@ -1,5 +1,5 @@
 import type { HistoryRow } from '../state/index.ts';
-import { worded } from './history-text.ts';
+import { withSentences } from './history-text.ts';
 import { filterHistory } from './history.ts';
 
 /**
@@ -24,7 +24,7 @@ export function leadershipLines(
   if (found.event === 'shards_placed')
     return [`${leader} has ${ofService ? 'owned' : 'led'} it since it was placed`];
   if (found.event === 'shard_adopted') return [`${leader} leads it because an operator has adopted its copy`];
-  const { detail, because } = worded(found);
+  const { detail, because } = withSentences(found);
   const [phrase, , from] = found.detail;
   if (phrase === 'given') return [`${leader} leads it because ${detail}`];
   const how = found.event === 'leader_promoted' ? 'in a failover' : 'in a move';

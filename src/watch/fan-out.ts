@@ -67,9 +67,8 @@ export class FanOut {
     this.#follow();
     const { filter } = watcher;
     const key = filterKey(filter);
-    const group = this.#groups.get(key) ?? { filter, watchers: new Set() };
+    const group = this.#groups.getOrInsert(key, { filter, watchers: new Set() });
     if (group.watchers.size === 0) this.#index.add(group);
-    this.#groups.set(key, group);
     group.watchers.add(watcher);
     return () => {
       if (!group.watchers.delete(watcher) || group.watchers.size > 0) return;

@@ -13,8 +13,7 @@ export class FilterIndex<Item extends { readonly filter: WatchFilter }> {
   readonly #withOtherBrokers = new Set<Item>();
 
   add(item: Item): void {
-    for (const [index, key] of this.#placesOf(item.filter))
-      index.set(key, (index.get(key) ?? new Set()).add(item));
+    for (const [index, key] of this.#placesOf(item.filter)) index.getOrInsert(key, new Set()).add(item);
     if (item.filter.otherBrokers !== false) this.#withOtherBrokers.add(item);
   }
 

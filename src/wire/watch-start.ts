@@ -26,7 +26,7 @@ export async function checkWatchStart(
 
 /** Whether the cluster may have changes that this node's watches do not get. */
 export function mayBeStale(node: ControlNode): boolean {
-  return node.isLeftBehind?.() === true || node.leadership().leaderId === null;
+  return node.checkLeftBehind?.() === true || node.leadership().leaderId === null;
 }
 
 async function catchUp(node: ControlNode, revision: number, timeoutMs: number): Promise<void> {

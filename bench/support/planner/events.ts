@@ -1,6 +1,6 @@
 /** What one event costs the planner of this build, and that of another. */
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -148,8 +148,8 @@ export async function compareEvents(
   { match, shards, release, way, turns }: Comparison,
   run: (file: string, build: string, way: Way) => readonly string[],
 ): Promise<void> {
-  const directory = mkdtempSync(join(tmpdir(), 'evenkeel-bench-'));
-  const file = join(directory, 'cluster.json');
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'evenkeel-bench-'));
+  const file = join(directory.path, 'cluster.json');
   const measure = (build: string): Cost =>
     JSON.parse(execFileSync(process.execPath, run(file, build, way), { encoding: 'utf8' })) as Cost;
   const builds = release === undefined ? [THIS_BUILD] : [THIS_BUILD, release];
@@ -158,23 +158,19 @@ export async function compareEvents(
   if (release !== undefined) console.log('In brackets: the other build, and this one as a part of it.');
   print(['event', ...titles]);
   print(['---', ...titles.map(() => '---:')]);
-  try {
-    for (const event of EVENTS.filter(({ name }) => match.test(name))) {
-      writeFileSync(file, JSON.stringify(event.happen(await balancedCluster(event, shards))));
-      const costsByTurn = Array.from({ length: turns }, () => builds.map(measure));
-      const medians = (key: keyof Cost): number[] =>
-        builds.map((_, at) => median(costsByTurn.map((costs) => costs[at]![key])));
-      print([
-        event.name,
-        costText(medians('first'), 2),
-        costText(medians('later'), 2),
-        costText(medians('mib'), 0),
-        countText(medians('copies')),
-        countText(medians('handOvers')),
-      ]);
-    }
-  } finally {
-    rmSync(directory, { recursive: true });
+  for (const event of EVENTS.filter(({ name }) => match.test(name))) {
+    writeFileSync(file, JSON.stringify(event.happen(await balancedCluster(event, shards))));
+    const costsByTurn = Array.from({ length: turns }, () => builds.map(measure));
+    const medians = (key: keyof Cost): number[] =>
+      builds.map((_, at) => median(costsByTurn.map((costs) => costs[at]![key])));
+    print([
+      event.name,
+      costText(medians('first'), 2),
+      costText(medians('later'), 2),
+      costText(medians('mib'), 0),
+      countText(medians('copies')),
+      countText(medians('handOvers')),
+    ]);
   }
 }
 

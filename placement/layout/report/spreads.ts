@@ -38,7 +38,7 @@ export class Peers {
   spread(counts: Int32Array): number {
     const sets = new Map<number, number[]>();
     this.#setOf.forEach((set, b) => set > 0 && entryOf(sets, set, () => []).push(b));
-    return [...sets.values()].reduce((widest, among) => Math.max(widest, spreadOf(counts, among)), 0);
+    return sets.values().reduce((widest, among) => Math.max(widest, spreadOf(counts, among)), 0);
   }
 }
 

@@ -25,7 +25,7 @@ type Choices = ReadonlyMap<number, readonly number[]>;
  */
 export function balancePromotions(cluster: LayoutInput, leader: Int32Array, choices: Choices): void {
   for (const [s, able] of choices) leader[s] = able[0]!;
-  if ([...choices.values()].every((able) => able.length === 1)) return;
+  if (choices.values().every((able) => able.length === 1)) return;
   const { brokers, shards } = cluster;
   const known = toSets(choices, shards.count);
   const { shares, totals } = sharePromotions(cluster, leader, choices);

@@ -39,7 +39,7 @@ export function relievesZone(cluster: LayoutInput, zones: readonly ZoneLimits[],
     countDoubled(cluster.copies, s, brokers, today);
     countDoubled(copies, s, brokers, then);
   }
-  return [...relief.values()].some((count) => count > 0);
+  return relief.values().some((count) => count > 0);
 }
 
 /**

@@ -177,7 +177,7 @@ export function resourceId(resource: Resource): string {
 }
 
 /** Returns the resource with another name and the same id. */
-export function renamed<Row extends Resource>(resource: Row, name: string): Row {
+export function withName<Row extends Resource>(resource: Row, name: string): Row {
   return withId({ ...resource, name }, resourceId(resource));
 }
 

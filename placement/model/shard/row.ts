@@ -23,7 +23,7 @@ export function nextEpoch(generation: number, epochFloor = 0): number {
 }
 
 /** Returns the row after a change, with a higher generation. The row's other properties are kept. */
-export function changed<Row extends Assignment>(
+export function rowAfterChange<Row extends Assignment>(
   row: Row,
   change: Partial<Row>,
   { opensEpoch, epochFloor }: { readonly opensEpoch: boolean; readonly epochFloor?: number },

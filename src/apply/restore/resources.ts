@@ -1,6 +1,6 @@
 import {
   isService,
-  renamed,
+  withName,
   resourceId,
   resourceKey,
   shardKey,
@@ -60,7 +60,7 @@ export function foundResource(reported: Reported): Resource | null {
     zonePolicy: null,
     labels: {},
   };
-  return renamed(resource, named.name);
+  return withName(resource, named.name);
 }
 
 /** Returns `exclusive: false` if the broker reports that. It cannot be undone, so it overrides the backup. */
@@ -124,7 +124,7 @@ function* addResource(
   };
   const resource = { ...(settings ?? found), createdRevision, namedAt: witness.seenRevision };
   yield* freeTheName(state, resource);
-  yield* putWaiting(state, renamed(resource, freeName(state, resource, undefined)), witness.broker, FOUND);
+  yield* putWaiting(state, withName(resource, freeName(state, resource, undefined)), witness.broker, FOUND);
   if (yieldsId && rival !== declared) {
     const isTaken = (other: string): boolean => other === id || state.keysById.has(other);
     const moved = { ...withFreeId(rival, isTaken), createdRevision: rival.createdRevision };

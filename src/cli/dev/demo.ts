@@ -2,7 +2,8 @@
 import { isServing, resourceKey, type Assignment } from '../../../placement/model/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { Demo } from '../../wire/index.ts';
-import { sleep, type Dev } from './start.ts';
+import { sleep } from '../../platform/waits.ts';
+import { type Dev } from './start.ts';
 
 const MAX_RESOURCES = 6;
 const MOVES_PER_RESOURCE = 3;
@@ -114,6 +115,6 @@ async function handOver(
   }
   while (environment.clock.now() < endMs) {
     if ((await client.call('shard.show', { shard })).assignment.move === null) return;
-    await sleep(dev, POLL_MS);
+    await sleep(dev.environment.clock, POLL_MS, dev.signal);
   }
 }

@@ -1,6 +1,7 @@
 // Kills every node while clients append to the two streams of examples/outage.json, and tells which stream went on.
 import { durationText } from '../../views/index.ts';
-import { sleep, waitFor, type Dev, type Scene } from './start.ts';
+import { sleep } from '../../platform/waits.ts';
+import { waitFor, type Dev, type Scene } from './start.ts';
 import { startWriter } from './writer.ts';
 
 /**
@@ -39,7 +40,7 @@ async function playOutage(dev: Dev, tallies: readonly Tally[]): Promise<string[]
   let lately: number[] = [];
   for (let downMs = TELL_EVERY_MS; downMs <= OUTAGE_MS; downMs += TELL_EVERY_MS) {
     const before = tallies.map(({ count }) => count);
-    await sleep(dev, TELL_EVERY_MS);
+    await sleep(dev.environment.clock, TELL_EVERY_MS, dev.signal);
     lately = tallies.map(({ count }, i) => count - before[i]!);
     const counts = tallies.map(({ name }, i) => `${name} ${lately[i]}`).join(', ');
     display.step(`no node for ${durationText(downMs)}; new appends: ${counts}`);

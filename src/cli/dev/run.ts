@@ -9,6 +9,7 @@ import { connectionFrom } from '../framework/connection.ts';
 import type { CliEnvironment } from '../framework/environment.ts';
 import { counted, pairsText } from '../framework/output/output.ts';
 import { waitingReasons } from '../framework/wait/reasons.ts';
+import { sleep } from '../../platform/waits.ts';
 import { createDemo } from './demo.ts';
 import { EventLog } from './event-log.ts';
 import { follow } from './follow.ts';
@@ -26,7 +27,7 @@ import {
 } from './topology.ts';
 import { Screen } from './screen/screen.ts';
 import { credentialExports, prepareSecrets } from './secrets.ts';
-import { sleep, startCluster, type Dev } from './start.ts';
+import { startCluster, type Dev } from './start.ts';
 import { programName } from './suggestions.ts';
 
 const FRAME_MS = 250;
@@ -174,7 +175,7 @@ async function show(
     const first = environment.terminal ? await take() : null;
     if (first !== null) {
       display.show({ ...first, state: 'starting' });
-      await sleep(dev, HOLD_MS);
+      await sleep(dev.environment.clock, HOLD_MS, dev.signal);
     }
     await client.call('placement.resume');
     // Frames come from local reads. This linearizable read ensures that the node which serves them knows of
@@ -199,7 +200,7 @@ async function show(
       results = await play();
       restsSinceMs = environment.clock.now();
     }
-    await sleep(dev, FRAME_MS);
+    await sleep(dev.environment.clock, FRAME_MS, dev.signal);
   }
   throw new EvenkeelError('unavailable', `every node has ended; see their logs in ${group.logDirectory}`);
 }

@@ -4,6 +4,7 @@ import type { ClientSettings } from '../framework/connection.ts';
 import type { CliEnvironment } from '../framework/environment.ts';
 import { importCluster, readClusterFile } from '../commands/cluster/import-export.ts';
 import { listShards } from '../commands/shard/command.ts';
+import { sleep } from '../../platform/waits.ts';
 import type { Child } from './children.ts';
 import type { Display } from './screen/frame.ts';
 import type { Group } from './group.ts';
@@ -27,12 +28,6 @@ export interface Dev {
 
 /** Plays a scene once, and resolves with what it has shown. */
 export type Scene = () => Promise<readonly string[]>;
-
-/** Waits, and throws if the run has ended meanwhile. */
-export async function sleep({ environment, signal }: Dev, ms: number): Promise<void> {
-  await new Promise<void>((resolve) => void environment.clock.setTimeout(resolve, ms));
-  signal.throwIfAborted();
-}
 
 /**
  * Starts the nodes, imports the cluster and starts the brokers. A cluster from an earlier run continues as it was left.
@@ -108,7 +103,7 @@ export async function waitFor(
     if (names === '') return;
     if (names !== said) dev.display.step(`${doing} ${names}`);
     said = names;
-    await sleep(dev, POLL_MS);
+    await sleep(dev.environment.clock, POLL_MS, dev.signal);
   }
   dev.display.step(`going on without ${said}: see ${dev.group.logDirectory}`);
 }

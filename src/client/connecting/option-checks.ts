@@ -51,7 +51,7 @@ export function required(rule: Rule): Rule {
  */
 export function checkOptions(owner: string, options: unknown, rules: Readonly<Record<string, Rule>>): void {
   const invalid = (problem: string): Error => new EvenkeelError('invalid_argument', `${owner}: ${problem}`);
-  if (!isObject(options)) throw invalid(`the options must be an object, not ${described(options)}`);
+  if (!isObject(options)) throw invalid(`the options must be an object, not ${describeValue(options)}`);
   const known = Object.keys(rules);
   const unknown = Object.keys(options).find((name) => !known.includes(name));
   if (unknown !== undefined) {
@@ -62,11 +62,11 @@ export function checkOptions(owner: string, options: unknown, rules: Readonly<Re
     const value = options[name];
     if (value === undefined && isRequired) throw invalid(`${name} is missing: it must be ${expected}`);
     if (value !== undefined && !accepts(value))
-      throw invalid(`${name} must be ${expected}, not ${described(value)}`);
+      throw invalid(`${name} must be ${expected}, not ${describeValue(value)}`);
   }
 }
 
-function described(value: unknown): string {
+function describeValue(value: unknown): string {
   if (typeof value === 'string') return value === '' ? 'an empty string' : 'this string';
   if (Array.isArray(value)) return 'this list';
   return isObject(value) || typeof value === 'function' ? `this ${typeof value}` : String(value);

@@ -80,7 +80,7 @@ export class Engine<C extends Copy> {
       heardAtMs = this.#clock.now();
       onProgress(done);
     };
-    const follows = (async () => this.copy.follow(leader, { signal, onProgress: noteProgress }))();
+    const follows = Promise.try(() => this.copy.follow(leader, { signal, onProgress: noteProgress }));
     const silence = `follow has not called onProgress for ${limitMs} ms`;
     await this.#until(
       () => heardAtMs + limitMs,
@@ -106,7 +106,7 @@ export class Engine<C extends Copy> {
         else reject(new Error(ifLate));
       };
       review();
-      (async () => call())().then(resolve, reject);
+      Promise.try(call).then(resolve, reject);
     }).finally(() => timer.clear());
   }
 }

@@ -123,7 +123,7 @@ export class LedCopy implements Leadership, Waiter {
     return (
       ended > covered ||
       this.row.state === 'draining' ||
-      [...this.#calls].some(({ offset }) => offset !== null)
+      this.#calls.values().some(({ offset }) => offset !== null)
     );
   }
 
@@ -171,7 +171,7 @@ export class LedCopy implements Leadership, Waiter {
         this.#options.onWork();
       };
       this.#calls.add(call);
-      (async () => work(controller.signal))().then(
+      Promise.try(work, controller.signal).then(
         (result) => {
           call.acknowledge = () => resolve(result);
           noteEnd();

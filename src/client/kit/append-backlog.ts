@@ -56,7 +56,7 @@ export class AppendBacklog {
   addStarved(wake: () => void, copies: string): void {
     if (this.#starved.get(wake) !== copies) this.#leaveSet(wake);
     this.#starved.set(wake, copies);
-    this.#starvedByCopies.set(copies, (this.#starvedByCopies.get(copies) ?? new Set()).add(wake));
+    this.#starvedByCopies.getOrInsert(copies, new Set()).add(wake);
   }
 
   removeStarved(wake: () => void): void {

@@ -127,7 +127,7 @@ export function openInSync(options: {
   const lagging = new Map<string, CopyState>();
   for (const [id, copy] of before?.copies ?? []) {
     const { lack } = afterWait(copy, nowMs);
-    lagging.set(id, withLack({ ...unseen(copy), lack: lack && withGrace(lack, nowMs) }, end, nowMs));
+    lagging.set(id, withLack({ ...withoutOffsets(copy), lack: lack && withGrace(lack, nowMs) }, end, nowMs));
   }
   const copies = copiesOf({ self, end, copies: lagging }, row, nowMs);
   return acknowledge({ self, row, end, acknowledged: 0, copies, underWay: null, perhapsAdded: [] });
@@ -160,7 +160,7 @@ export function afterEvent(state: InSyncState, event: InSyncEvent): InSyncState 
       return withCopy(state, event, (copy) => copy);
     case 'forgotten':
       return withCopy(state, event, (copy) => ({
-        ...unseen(copy),
+        ...withoutOffsets(copy),
         // The copy counts as lagging even if the log is empty, since a fence waits for it to reconnect.
         lack: withGrace(copy.lack ?? { sinceMs: event.nowMs, until: state.end }, event.nowMs),
       }));
@@ -253,7 +253,7 @@ export function setToReport(
 }
 
 /** Forgets a copy's offsets. Neither a restart nor a new epoch mends a log that differs. */
-function unseen({ differs }: CopyState): CopyState {
+function withoutOffsets({ differs }: CopyState): CopyState {
   return differs === undefined ? UNKNOWN : { ...UNKNOWN, differs };
 }
 

@@ -134,13 +134,10 @@ export class LinkChecks {
   }
 
   #watch(broker: string): Watched {
-    let watched = this.#watched.get(broker);
-    if (watched === undefined) {
+    return this.#watched.getOrInsertComputed(broker, () => {
       const timer = new ResettableTimer(this.#options.clock);
-      watched = { timer, isSuspect: false, isRunning: false, isLogged: false, result: null };
-      this.#watched.set(broker, watched);
-    }
-    return watched;
+      return { timer, isSuspect: false, isRunning: false, isLogged: false, result: null };
+    });
   }
 
   /** Forgets a broker unless there is a reason to check it again. Returns whether it did. */

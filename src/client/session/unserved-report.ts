@@ -33,8 +33,7 @@ export function unservedFields(shards: Iterable<UnservedShard>): {
     const line = remarkOf(whole);
     const hasRoom = groups.has(cause + line) || groups.size < MAX_UNSERVED_GROUPS - GROUPS_WITHOUT_ERROR;
     const error = hasRoom ? line : '';
-    const group = groups.get(cause + error) ?? { cause, ...(error !== '' && { error }), shards: {} };
-    groups.set(cause + error, group);
+    const group = groups.getOrInsert(cause + error, { cause, ...(error !== '' && { error }), shards: {} });
     group.shards[shard] = Math.round(forMs);
   }
   return count === 0 ? {} : { unserved: [...groups.values()] };

@@ -139,8 +139,7 @@ export class LinkBook {
   /** Returns each broker that its partners fail to reach, with those partners. */
   notReached(): Map<string, Set<string>> {
     const found = new Map<string, Set<string>>();
-    for (const { from, to } of this.#listNeeded(this.broken))
-      found.set(to, (found.get(to) ?? new Set<string>()).add(from));
+    for (const { from, to } of this.#listNeeded(this.broken)) found.getOrInsert(to, new Set()).add(from);
     return found;
   }
 
@@ -202,7 +201,7 @@ export class LinkBook {
       else if (hasHeardAll && isBeyondChecks(row, needed)) reporter.reach = 'unchecked';
       if (reporter.reach === 'reached' && !doubted.has(id) && !unreachable) continue;
       const checkers = listCheckers(heard, place, this.#partners);
-      for (const checker of checkers) checks.set(checker, [...(checks.get(checker) ?? []), id]);
+      for (const checker of checkers) checks.getOrInsert(checker, []).push(id);
       if (checkers.length === 0) {
         if (hasHeardAll && reporter.reach !== 'reached') reporter.reach = 'alone';
       } else if (!reached.has(id)) {

@@ -14,13 +14,9 @@ export function inWriteOrder(steps: readonly Step[]): readonly Step[] {
   for (const step of steps) {
     if (step.step !== 'place') continue;
     const { resource } = splitShard(step.shard);
-    const groups = byResource.get(resource) ?? new Map<string, Step[]>();
-    byResource.set(resource, groups);
+    const groups = byResource.getOrInsertComputed(resource, () => new Map());
     const [leader, follower = ''] = step.next.replicas;
-    const brokers = `${leader} ${follower}`;
-    const group = groups.get(brokers) ?? [];
-    groups.set(brokers, group);
-    group.push(step);
+    groups.getOrInsert(`${leader} ${follower}`, []).push(step);
   }
   const placed = [...byResource.values()]
     .flatMap((groups) => [...groups].sort(([a], [b]) => compareStrings(a, b)).flatMap(([, group]) => group))

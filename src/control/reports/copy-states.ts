@@ -100,7 +100,7 @@ export class CopyStates {
   loading(): Map<string, string[]> {
     const found = new Map<string, string[]>();
     for (const { shard, broker, state } of this.listBusy())
-      if (state === 'loading') found.set(shard, [...(found.get(shard) ?? []), broker]);
+      if (state === 'loading') found.getOrInsert(shard, []).push(broker);
     return found;
   }
 

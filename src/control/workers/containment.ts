@@ -70,7 +70,7 @@ export class Containment {
     const retrials = ofKind(this.#incidents, 'retrial');
     const cannotLoad = new Map<string, string[]>();
     for (const { resource, broker } of this.#keyLoadRuling.cannotLoad)
-      cannotLoad.set(resource, [...(cannotLoad.get(resource) ?? []), broker]);
+      cannotLoad.getOrInsert(resource, []).push(broker);
     return {
       mayLeave: this.#mayLeave,
       suspects: new Map(repeated.map((each) => [each.shard, each])),
@@ -172,7 +172,7 @@ export class Containment {
       const subject = 'broker' in command ? { broker: command.broker } : { shard: command.shard };
       if (!this.#proposals.has(subject.broker ?? subject.shard)) this.#proposals.propose(command, subject);
     }
-    if (hasMoreToMove || [...mayLeave].some((shard) => !before.has(shard))) this.#term.passes.wake();
+    if (hasMoreToMove || !mayLeave.isSubsetOf(before)) this.#term.passes.wake();
   }
 
   #facts(): Facts {

@@ -84,7 +84,7 @@ export function summarisePlan(plan: Plan): Summary {
   const planned = new Set(scope.topics.map(({ name }) => name));
   const among = [...brokers.targets, ...brokers.removed, ...brokers.demoted];
   const before = measureBalance(all, brokers, { sizes, among });
-  const atEnd = changed(all, changes);
+  const atEnd = partitionsAfter(all, changes);
   const after = measureBalance(atEnd, brokers, { sizes });
   const { rackLosses } = computeRackLosses(atEnd, plan);
   const cost = measureCost(changes, sizes);
@@ -154,7 +154,7 @@ function priceOf(plan: Plan, cost: Cost, after: Levels, losses: RackFigures['rac
   };
 }
 
-function changed(all: readonly Partition[], changes: readonly Change[]): Partition[] {
+function partitionsAfter(all: readonly Partition[], changes: readonly Change[]): Partition[] {
   // `changes` and `all` are both in the order of the listing, so one pass matches them.
   let next = 0;
   return all.map((each) => (changes[next]?.partition === each ? afterChange(changes[next++]!) : each));

@@ -163,7 +163,7 @@ export function describeCauses(moves: readonly Move[], why: (move: Move) => stri
   const byCause = new Map<string, string[]>();
   for (const move of moves) {
     const cause = why(move);
-    if (cause !== null) byCause.set(cause, [...(byCause.get(cause) ?? []), nameOf(move)]);
+    if (cause !== null) byCause.getOrInsert(cause, []).push(nameOf(move));
   }
   return [...byCause].map(
     ([cause, names]) =>

@@ -177,14 +177,10 @@ async function observe(path: string): Promise<Observation> {
 
 /** Returns the bytes before an offset. */
 async function readTail(path: string, end: bigint): Promise<Buffer> {
-  const file = await openFile(path, 'r');
-  try {
-    const tail = Buffer.alloc(Math.min(TAIL_BYTES, Number(end)));
-    await file.read(tail, 0, tail.length, Number(end) - tail.length);
-    return tail;
-  } finally {
-    await file.close();
-  }
+  await using file = await openFile(path, 'r');
+  const tail = Buffer.alloc(Math.min(TAIL_BYTES, Number(end)));
+  await file.read(tail, 0, tail.length, Number(end) - tail.length);
+  return tail;
 }
 
 /**

@@ -146,17 +146,13 @@ class LevelStore implements KeyValueStore {
     ...range
   }: Parameters<KeyValueStore['range']>[0]): Promise<[Uint8Array, Uint8Array][]> {
     try {
-      const iterator = this.#db.iterator({
+      await using iterator = this.#db.iterator({
         ...range,
         highWaterMarkBytes: Math.ceil(maxBytes ?? READ_AHEAD_BYTES),
       });
       // One call of `nextv` ends with the row that passes the limit on bytes.
-      try {
-        const rows = await (maxBytes === undefined ? iterator.all() : iterator.nextv(range.limit));
-        return rows.map(([key, value]) => [plain(key), plain(value)]);
-      } finally {
-        await iterator.close();
-      }
+      const rows = await (maxBytes === undefined ? iterator.all() : iterator.nextv(range.limit));
+      return rows.map(([key, value]) => [plain(key), plain(value)]);
     } catch (error) {
       throw storeError(error, this.#path);
     }

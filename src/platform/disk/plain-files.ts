@@ -63,13 +63,7 @@ export async function readWhole(path: string): Promise<Uint8Array | null> {
 export async function replaceFile(path: string, data: Uint8Array): Promise<void> {
   const beside = `${path}.new`;
   try {
-    const file = await open(beside, 'w', 0o600);
-    try {
-      await file.writeFile(data);
-      await file.sync();
-    } finally {
-      await file.close();
-    }
+    await writeSynced(beside, data);
     await rename(beside, path);
     await syncDirectory(dirname(path));
   } catch (error) {
@@ -87,13 +81,15 @@ export async function freeBytes(directory: string): Promise<number | null> {
   }
 }
 
+async function writeSynced(path: string, data: Uint8Array): Promise<void> {
+  await using file = await open(path, 'w', 0o600);
+  await file.writeFile(data);
+  await file.sync();
+}
+
 async function syncDirectory(directory: string): Promise<void> {
-  const handle = await open(directory, 'r');
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
+  await using handle = await open(directory, 'r');
+  await handle.sync();
 }
 
 export async function move(from: string, to: string): Promise<void> {

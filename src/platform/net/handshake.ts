@@ -26,20 +26,19 @@ export function handshakeOf({ socket, headers }: IncomingMessage): Handshake {
 
 /** Returns the certificate of the other end; null if it has none, or one that is not trusted. */
 export function verifiedCertificate(socket: TLSSocket): Certificate | null {
-  return verified(socket)?.described ?? null;
+  return verifiedChainOf(socket)?.described ?? null;
 }
 
 /** Like `verifiedCertificate`, with the intermediates that the other end has sent. */
 export function verifiedChain(socket: TLSSocket): X509Certificate | null {
-  return verified(socket)?.chain ?? null;
+  return verifiedChainOf(socket)?.chain ?? null;
 }
 
-function verified(socket: TLSSocket): Verified | null {
-  if (!certificates.has(socket)) {
+function verifiedChainOf(socket: TLSSocket): Verified | null {
+  return certificates.getOrInsertComputed(socket, () => {
     const chain = socket.authorized ? socket.getPeerX509Certificate() : undefined;
-    certificates.set(socket, chain === undefined ? null : { chain, described: describeCertificate(chain) });
-  }
-  return certificates.get(socket) ?? null;
+    return chain === undefined ? null : { chain, described: describeCertificate(chain) };
+  });
 }
 
 /** Reads the alternative names and the expiry. The subject's common name never counts (RFC 9525, 2). */

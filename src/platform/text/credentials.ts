@@ -72,7 +72,7 @@ function spellingsOf(key: string): RegExp {
   // The detour through bytes replaces half of a surrogate pair, which `encodeURIComponent` refuses.
   const inUrl = encodeURIComponent(Buffer.from(start).toString());
   const any = [inUrl, JSON.stringify(start).slice(1, -1), start, withoutCredentials(start)]
-    .map((spelling) => spelling.replace(/[$()*+.?[\\\]^{|}]/g, '\\$&'))
+    .map((spelling) => RegExp.escape(spelling))
     .join('|');
   if (key.length < DISTINCT_KEY_CHARS)
     return new RegExp(`(?<![a-zA-Z\\d]|\\d\\.)(?:${any})(?![a-zA-Z\\d]|\\.\\d)`, 'g');

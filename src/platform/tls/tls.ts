@@ -58,11 +58,9 @@ const contexts = new WeakMap<TlsKeys, SecureContext>();
 
 /** The settings of a dialer. Parses the keys once, not for each connection. */
 export function contextOf(keys: TlsKeys): SecureContext {
-  const context =
-    contexts.get(keys) ??
-    createSecureContext({ ...contextOptions(keys), allowPartialTrustChain: keys.ca !== undefined });
-  contexts.set(keys, context);
-  return context;
+  return contexts.getOrInsertComputed(keys, () =>
+    createSecureContext({ ...contextOptions(keys), allowPartialTrustChain: keys.ca !== undefined }),
+  );
 }
 
 export const UNTRUSTED = 'is not signed by a trusted CA';

@@ -106,7 +106,7 @@ export class ShardMap<Value> implements ShardRows<Value> {
     const written = (before && before.#pages.get(resource)) ?? [];
     let at = from;
     for (let page = 0; page < Math.max(pages.length, written.length); page++)
-      at = fill(all, at, overwritten(pages[page], written[page]));
+      at = fill(all, at, valuesAfterWrite(pages[page], written[page]));
     return at;
   }
 
@@ -140,7 +140,7 @@ function fill<Value>(all: Value[], from: number, values: Sparse<Value> = []): nu
   return at;
 }
 
-function overwritten<Value>(values: Sparse<Value> = [], written?: Sparse<Value | null>): Sparse<Value> {
+function valuesAfterWrite<Value>(values: Sparse<Value> = [], written?: Sparse<Value | null>): Sparse<Value> {
   if (written === undefined) return values;
   return Array.from({ length: Math.max(values.length, written.length) }, (_, at) => {
     const value = written[at];

@@ -1,6 +1,12 @@
 // How cluster versions 2 and 3 apply an inventory. Logs have such entries, and must give the same state when they are
 // applied again, so nothing here may change.
-import { renamed, resourceKey, shardKey, splitShard, type Resource } from '../../../placement/model/index.ts';
+import {
+  withName,
+  resourceKey,
+  shardKey,
+  splitShard,
+  type Resource,
+} from '../../../placement/model/index.ts';
 import { resourceProblem, SHARD_BYTES, type CommandOf } from '../../command/index.ts';
 import {
   assignmentWithId,
@@ -101,7 +107,7 @@ function created(
   rules: UnchangedRules,
 ): Resource | null {
   const found = rules.foundResource(reported);
-  return found && renamed(found, rules.freeName(state, found, replaces));
+  return found && withName(found, rules.freeName(state, found, replaces));
 }
 
 function claim(

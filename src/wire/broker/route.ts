@@ -121,7 +121,7 @@ class Surface implements BrokerSurface {
 
   #registered(session: BrokerSession, broker: string): void {
     this.#sessions.set(session, broker);
-    this.#byBroker.set(broker, (this.#byBroker.get(broker) ?? new Set()).add(session));
+    this.#byBroker.getOrInsert(broker, new Set()).add(session);
   }
 
   #ended(session: BrokerSession): void {

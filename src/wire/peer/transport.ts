@@ -158,9 +158,7 @@ export class PeerTransport implements Transport {
         !hasFeature({ clusterVersion: this.#options.clusterVersion?.() ?? 0 }, 'makingWay')
       )
         continue;
-      const gathered = byPeer.get(message.to);
-      if (gathered === undefined) byPeer.set(message.to, [message]);
-      else gathered.push(message);
+      byPeer.getOrInsert(message.to, []).push(message);
     }
     for (const [peer, gathered] of byPeer) this.#links.get(peer)?.send(gathered);
   }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { worded } from '../../../src/views/index.ts';
+import { withSentences } from '../../../src/views/index.ts';
 import { LoadedWorld } from '../../support/worlds/loaded-world.ts';
 
 const shard = 'stream:s/0';
@@ -42,7 +42,7 @@ describe('the adoption of a copy', () => {
     expect(w.rows[0]?.leader).toBe(leader);
     await adopt(w, follower);
     expect(await values(w)).toEqual(['a', 'b']);
-    expect(w.state.history.list().map((row) => worded(row))).toContainEqual(
+    expect(w.state.history.list().map((row) => withSentences(row))).toContainEqual(
       expect.objectContaining({ event: 'shard_adopted', brokers: [follower], detail: loss }),
     );
     await append(w, 'd', 'e');

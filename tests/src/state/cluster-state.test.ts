@@ -1,5 +1,5 @@
 import { beforeEach, expect, it } from 'vitest';
-import { DEFAULT_POLICY, renamed, type Broker } from '../../../placement/model/index.ts';
+import { DEFAULT_POLICY, withName, type Broker } from '../../../placement/model/index.ts';
 import { ClusterState, decodeSnapshot, encodeSnapshot, type StateView } from '../../../src/state/index.ts';
 import { aimAt, DOWN, joining, SHARD } from '../../placement/support/scene.ts';
 import { assignmentRow, broker, layoutHeader, registration, resource, staged } from '../../support/rows.ts';
@@ -52,7 +52,7 @@ it('the state counts the shards of a resource that grows, is renamed and is dele
   state.putResource({ ...RESOURCE, shards: 5 });
   state.putAssignment(assignmentRow(SHARD, ['b1']));
   expect(state.unplacedShards).toBe(4);
-  state.putResource(renamed({ ...RESOURCE, shards: 5 }, 't'), state.resources.get('stream:s'));
+  state.putResource(withName({ ...RESOURCE, shards: 5 }, 't'), state.resources.get('stream:s'));
   expect([state.shardCount, state.keysById.size]).toEqual([5, 1]);
   state.deleteResource('stream:t');
   expect([state.shardCount, state.keysById.size]).toEqual([0, 0]);

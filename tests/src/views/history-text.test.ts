@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { worded, wordingFor } from '../../../src/views/index.ts';
+import { withSentences, wordingFor } from '../../../src/views/index.ts';
 
 it.each([
   [['given', 'a', 'b'], 'a, b'],
@@ -21,8 +21,8 @@ it.each([
   [['member', 'n1', '3'], 'node n1, in term 3'],
   [['ofALaterVersion', 'x'], 'ofALaterVersion x'],
 ])('the phrase %j of the history reads "%s"', (phrase, text) => {
-  expect(worded({ detail: phrase, because: [] })).toEqual({ detail: text, because: null });
-  expect(worded({ detail: [], because: phrase })).toEqual({ detail: '', because: text });
+  expect(withSentences({ detail: phrase, because: [] })).toEqual({ detail: text, because: null });
+  expect(withSentences({ detail: [], because: phrase })).toEqual({ detail: '', because: text });
 });
 
 it("a deleted stream's move keeps its words in a cluster that now has only services", () => {

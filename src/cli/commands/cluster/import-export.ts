@@ -152,7 +152,7 @@ async function importFile(
   options: ImportOptions,
 ): Promise<void> {
   const { overwrite = false, discardRecords = false, timeout } = options;
-  const cluster = await recovered(environment, await readClusterFile(environment, file), options);
+  const cluster = await withRecoveredCopies(environment, await readClusterFile(environment, file), options);
   if (overwrite)
     await confirm(...(await overwriteQuestions(client, cluster, sourceOf(file), discardRecords)));
   const answer = await importCluster(client, cluster, { overwrite, discardRecords, timeout });
@@ -183,7 +183,7 @@ async function overwriteQuestions(
   ];
 }
 
-async function recovered(
+async function withRecoveredCopies(
   environment: CliEnvironment,
   file: ClusterFile,
   { stores, lost }: ImportOptions,

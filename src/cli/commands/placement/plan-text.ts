@@ -98,7 +98,7 @@ function loadText({ load }: LayoutHeader): string {
 /** Returns a line for each shard that waits or breaks a rule, for each zone in conflict, and if the loss of a zone would stop more shards. */
 export function findingsLines(findings: Findings & Pick<Plan, 'zoneRisks'>): string[] {
   const shards = (['waiting', 'unplaceable', 'unspread'] as const).flatMap((name) =>
-    grouped(findings[name].filter(({ reason }) => reason !== 'awaits_approval')).map(
+    linesByReason(findings[name].filter(({ reason }) => reason !== 'awaits_approval')).map(
       (line) => `${name}: ${line}`,
     ),
   );
@@ -126,15 +126,12 @@ function conflictLines(conflicts: Findings['conflicts']): string[] {
 }
 
 /** Returns one line for all shards that have the same reason, with the first of them. */
-function grouped(
+function linesByReason(
   rows: readonly { shard: string; reason: string; detail: string; count?: number }[],
 ): string[] {
   const groups = new Map<string, { first: string; more: number }>();
   for (const { shard, reason, detail, count = 1 } of rows) {
-    const why = `${reason}: ${detail}`;
-    const group = groups.get(why);
-    if (group === undefined) groups.set(why, { first: shard, more: count - 1 });
-    else group.more += count;
+    groups.getOrInsert(`${reason}: ${detail}`, { first: shard, more: -1 }).more += count;
   }
   return [...groups].map(
     ([why, { first, more }]) => `${first}${more === 0 ? '' : ` and ${more} more`}: ${why}`,

@@ -66,7 +66,7 @@ export class Link {
     const nowMs = this.#clock.now();
     if (this.#slowAtMs !== null && nowMs - this.#judgedAtMs >= NEWS_EVERY_MS) {
       const isWell =
-        this.#waiting.size === 0 && [...this.#senders].every((each) => each.keepsUp?.() !== false);
+        this.#waiting.size === 0 && this.#senders.values().every((each) => each.keepsUp?.() !== false);
       if (isWell || nowMs - this.#slowAtMs >= SUSPECT_MS) this.#slowAtMs = null;
       this.#judgedAtMs = nowMs;
     }

@@ -43,7 +43,7 @@ function trialsIn({ brokers }: StateView): Map<string, BrokerRow[]> {
   for (const worker of brokers.values()) {
     if (worker.untried !== true || !isServing(worker)) continue;
     const trial = JSON.stringify([releaseOf(worker), resourcesOf(worker)]);
-    trials.set(trial, [...(trials.get(trial) ?? []), worker]);
+    trials.getOrInsert(trial, []).push(worker);
   }
   return trials;
 }

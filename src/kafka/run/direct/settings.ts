@@ -81,12 +81,12 @@ function operationsFor(name: string, { value, seen }: Edit, hasEntries: boolean)
     {
       name,
       configOperation: OPERATION.append,
-      value: [...after].filter((entry) => !before.has(entry)).join(),
+      value: [...after.difference(before)].join(),
     },
     {
       name,
       configOperation: OPERATION.subtract,
-      value: [...before].filter((entry) => !after.has(entry)).join(),
+      value: [...before.difference(after)].join(),
     },
   ].filter((operation) => operation.value !== '');
 }

@@ -140,7 +140,7 @@ async function viewer(
   const heard = new Map(contacts?.brokers.map((contact) => [contact.id, contact]));
   const links = new Map<string, BrokenLink[]>();
   for (const link of contacts?.brokenLinks ?? [])
-    for (const id of [link.from, link.to]) links.set(id, [...(links.get(id) ?? []), link]);
+    for (const id of [link.from, link.to]) links.getOrInsert(id, []).push(link);
   const deploys = listDeploys(state.brokers.values(), contacts?.nowMs ?? state.timeMs);
   return (row) => {
     const waitsFor = deploys.filter(

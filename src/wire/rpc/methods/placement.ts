@@ -17,7 +17,6 @@ import {
   MoveCount,
   sumConditions,
   sumShardLoad,
-  type CauseCount,
 } from '../../../views/index.ts';
 import {
   causesSchema,
@@ -218,8 +217,7 @@ const replication = defineRead({
       countBelowMinInSync(state, clock),
       countCauses(known, clock),
     ]);
-    const causes = new Map<string, CauseCount[]>();
-    for (const count of counts) causes.set(count.resource, [...(causes.get(count.resource) ?? []), count]);
+    const causes = Map.groupBy(counts, ({ resource }) => resource);
     const { scope } = context;
     const wanted = rows.filter(
       (row) => (resource ?? row.resource) === row.resource && scope.hasResource(row.resource),

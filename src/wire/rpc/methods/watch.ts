@@ -146,7 +146,7 @@ class Watch implements OpenWatch {
     this.#node.activity.watches.add(this);
     this.#sent = fromRevision;
     // The node begins to find out now, so that the first `watch.progress` can tell.
-    this.#node.isLeftBehind?.();
+    this.#node.checkLeftBehind?.();
     // The first notification is deferred, so that the response with the watch's number is sent before it.
     this.#clock.defer(() => {
       if (!this.#ended) this.#follow();

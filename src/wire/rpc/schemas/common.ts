@@ -27,7 +27,7 @@ import {
 } from '../../../command/index.ts';
 
 /** A string for which `problem` returns `null`. */
-function checked(problem: (text: string) => string | null): z.ZodString {
+function checkedString(problem: (text: string) => string | null): z.ZodString {
   return z.string().check((context) => {
     const message = problem(context.value);
     if (message !== null) context.issues.push({ code: 'custom', message, input: context.value });
@@ -35,13 +35,13 @@ function checked(problem: (text: string) => string | null): z.ZodString {
 }
 
 /** The id of a broker, zone or node. */
-export const idSchema = checked((id) => idProblem('id', id));
+export const idSchema = checkedString((id) => idProblem('id', id));
 export const kindSchema = z.enum(KINDS);
-export const nameSchema = checked(resourceNameProblem);
+export const nameSchema = checkedString(resourceNameProblem);
 
 const withKind = (name: string): string => (name.includes(':') ? name : `stream:${name}`);
 /** A shard such as `stream:orders/3`. Without a kind it belongs to a stream; the output always has the kind. */
-export const shardSchema = checked((shard) =>
+export const shardSchema = checkedString((shard) =>
   parseShard(withKind(shard)) === null
     ? `${quote(shard)} is not a shard: write its resource and its number, as in orders/3 or cache:kv/0`
     : null,
@@ -49,12 +49,12 @@ export const shardSchema = checked((shard) =>
   .overwrite(withKind)
   .describe('the shard, as in `stream:orders/3`');
 /** The key of a resource, such as `cache:kv`. Without a kind it is a stream. */
-export const resourceKeySchema = checked((key) =>
+export const resourceKeySchema = checkedString((key) =>
   parseResource(key) === null
     ? `${quote(key)} is not a resource: write its name, as in orders or cache:kv`
     : null,
 ).overwrite(withKind);
-export const selectorSchema = checked(selectorProblem).describe(
+export const selectorSchema = checkedString(selectorProblem).describe(
   'only resources whose labels meet every term, as in `team=web,env!=test,backup,!legacy`',
 );
 const withinLimits = ({ min, max }: { min: number; max: number }): z.ZodInt => z.int().min(min).max(max);

@@ -4,7 +4,7 @@ import {
   changeAfterReopening,
   changeAfterSilence,
   changeAfterSync,
-  changed,
+  rowAfterChange,
   withoutCopy,
   type Assignment,
   type Move,
@@ -26,12 +26,12 @@ const allBut =
 describe("an assignment's row", () => {
   it('gains one generation with each change, and a new epoch only on request', () => {
     const carrying = { ...row(), note: 'kept' };
-    expect(changed(carrying, { inSync: ['b1'] }, { opensEpoch: false })).toEqual({
+    expect(rowAfterChange(carrying, { inSync: ['b1'] }, { opensEpoch: false })).toEqual({
       ...carrying,
       inSync: ['b1'],
       generation: 8,
     });
-    expect(changed(row(), {}, { opensEpoch: true })).toMatchObject({ generation: 8, epoch: 8 });
+    expect(rowAfterChange(row(), {}, { opensEpoch: true })).toMatchObject({ generation: 8, epoch: 8 });
   });
 
   it('becomes active once its leader confirms, without the copies on brokers that are down', () => {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { NEWEST_CLUSTER_VERSION } from '../../../../placement/model/features.ts';
-import { worded } from '../../../../src/views/index.ts';
+import { withSentences } from '../../../../src/views/index.ts';
 import { decided, layoutHeader, replicated, staged } from '../../../support/rows.ts';
 import { Harness } from '../harness.ts';
 
@@ -15,7 +15,7 @@ function told(script: (h: Harness) => void): string {
   script(h);
   const lines = h.state.history
     .list()
-    .map((row) => worded(row))
+    .map((row) => withSentences(row))
     .map(({ event, brokers, resource, shards, detail, because }) =>
       [event, brokers.join(), resource, shards.join(), detail, because].filter(Boolean).join(' | '),
     );

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { AdminClient } from '../../../../src/client/index.ts';
 import { AdminWatch } from '../../../../src/client/admin/admin-watch.ts';
 import { askForChange, type MemberChange, type MemberChanged } from '../../../../src/node/index.ts';
-import { worded } from '../../../../src/views/index.ts';
+import { withSentences } from '../../../../src/views/index.ts';
 import type { ServerLife } from '../../../support/worlds/server-life.ts';
 import { ServerWorld } from '../../../support/worlds/server-world.ts';
 
@@ -448,7 +448,7 @@ it('the history and the watch feed have elections and changes of members, and no
   for (const by of ['token:ann', 'token:bob']) await change(w, others[0]!, { action: 'remove', id, by });
   await w.advance(500);
   const { leaderId, term } = node.leadership();
-  expect(node.state.history.list().map((row) => worded(row))).toMatchObject([
+  expect(node.state.history.list().map((row) => withSentences(row))).toMatchObject([
     { event: 'resource_created' },
     { event: 'leader_elected', by: null, detail: `node ${leaderId}, in term ${term}` },
     { event: 'member_removed', by: 'token:ann', detail: `node ${id}, in term ${term}` },

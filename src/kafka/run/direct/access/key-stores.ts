@@ -1,4 +1,4 @@
-// Reads Java's key stores. Node reads no JKS, and no PKCS12 that lacks a key or has the encryption of Java 8.
+// Reads Java's key stores. Node reads no JKS, and no PKCS12 that has the encryption of Java 8.
 import { createHash, createPrivateKey, X509Certificate } from 'node:crypto';
 import forge from 'node-forge';
 
@@ -103,13 +103,13 @@ function readJks(bytes: Buffer, password: string | undefined, keyPassword: strin
     for (let left = sealed === null ? 1 : number(); left > 0; left--) chain.push(certificate());
     certificates.push(...chain.slice(0, 1));
     if (sealed !== null) keyCount++;
-    if (sealed !== null && keyPassword !== null) identity ??= { key: unsealed(sealed, keyPassword), chain };
+    if (sealed !== null && keyPassword !== null) identity ??= { key: decryptKey(sealed, keyPassword), chain };
   }
   return { certificates, identity, keyCount };
 }
 
 /** JKS stores a salt, the key XORed with a chain of SHA-1 digests, and a checksum. */
-function unsealed(info: Buffer, password: string): string {
+function decryptKey(info: Buffer, password: string): string {
   const [, data] = forge.asn1.fromDer(info.toString('binary')).value as forge.asn1.Asn1[];
   const sealed = Buffer.from(data!.value as string, 'binary');
   const key = Buffer.from(sealed.subarray(SHA1_BYTES, -SHA1_BYTES));
