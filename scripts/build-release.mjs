@@ -7,7 +7,7 @@ import { join, resolve } from 'node:path';
 const ROOT = join(import.meta.dirname, '..');
 const CACHE = resolve(process.env.TEST_RELEASES ?? join(ROOT, '.releases'));
 
-/** With the packages that a release ships, these decide what its build does. */
+/** With the packages that a release ships, these decide what its build does. Releases up to 0.12.0 need `tsx`. */
 const BUILD_TOOLS = ['node_modules/typescript', 'node_modules/rolldown', 'node_modules/tsx'];
 
 /** Whether this checkout has installed the very packages that the release's lock file names for its program. */

@@ -31,7 +31,7 @@ export function withLateLayouts(
       return open;
     };
     host.call = (name, input) =>
-      name === 'layOut' ? (late(call('layOut', input)) as never) : call(name, input);
+      name === 'layOut' ? (late(call(name, input) as Promise<OpenPlan>) as never) : call(name, input);
     return host;
   };
 }

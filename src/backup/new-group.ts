@@ -31,13 +31,16 @@ export async function restoreDirectory(backup: Backup, founder: Founder, place: 
     throw new EvenkeelError('already_exists', `${directory} is not empty: restore into an empty directory`);
   const state = restoredState(backup.state, wallMs, `a backup of ${new Date(createdAtMs).toISOString()}`);
   const opened = await openDataDirectory({ ...place, clusterId, memberId: founder.nodeId });
-  await using storage = opened.storage;
-  await storage.load();
-  const group = { state, term: backup.header.term + 1, address: founder.address };
-  // An interruption between these two writes is harmless, since a node with a log but no `group.json`
-  // refuses to start.
-  await writeLog(opened, group, place);
-  await writeGroupFile(opened, group, place);
+  try {
+    await opened.storage.load();
+    const group = { state, term: backup.header.term + 1, address: founder.address };
+    // An interruption between these two writes is harmless, since a node with a log but no `group.json`
+    // refuses to start.
+    await writeLog(opened, group, place);
+    await writeGroupFile(opened, group, place);
+  } finally {
+    await opened.storage.close();
+  }
   return state.revision;
 }
 
@@ -53,17 +56,20 @@ export async function recoverDirectory(
   place: Place,
 ): Promise<{ readonly revision: number; readonly saved: string }> {
   const opened = await openNode(place);
-  await using _storage = opened.storage;
-  const file = await buildBackup(opened, place);
-  const { header, state: old } = decodeBackup(file, place.directory);
-  const state = restoredState(old, place.wallMs, `the data directory of ${header.member}`);
-  const saved = join(place.directory, `before-recovery-${old.revision}.backup`);
-  await place.disk.replaceFile(saved, file);
-  const group = { state, term: header.term + 1, address };
-  await markRecovering(place);
-  await writeLog(opened, group, place);
-  await writeGroupFile(opened, group, place);
-  return { revision: state.revision, saved };
+  try {
+    const file = await buildBackup(opened, place);
+    const { header, state: old } = decodeBackup(file, place.directory);
+    const state = restoredState(old, place.wallMs, `the data directory of ${header.member}`);
+    const saved = join(place.directory, `before-recovery-${old.revision}.backup`);
+    await place.disk.replaceFile(saved, file);
+    const group = { state, term: header.term + 1, address };
+    await markRecovering(place);
+    await writeLog(opened, group, place);
+    await writeGroupFile(opened, group, place);
+    return { revision: state.revision, saved };
+  } finally {
+    await opened.storage.close();
+  }
 }
 
 interface NewGroup {

@@ -31,8 +31,11 @@ export interface Place {
  */
 export async function backupOfDirectory(place: Place): Promise<Buffer> {
   const opened = await openNode(place);
-  await using _storage = opened.storage;
-  return await buildBackup(opened, place);
+  try {
+    return await buildBackup(opened, place);
+  } finally {
+    await opened.storage.close();
+  }
 }
 
 /** Opens and locks the directory of a node, whichever node that is. */

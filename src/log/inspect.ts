@@ -49,21 +49,24 @@ export async function inspectDataDirectory(
   return {
     identity,
     async check() {
-      const opened = await openDataDirectory({ ...options, ...identity });
-      await using storage = opened.storage;
-      const { hardState, snapshot, entries } = await storage.load();
-      const index = snapshot?.meta.index ?? 0;
-      if (snapshot !== null) await checkData(storage, snapshot, directory);
-      return {
-        // Opening the directory for this inspection counted as a start, which is taken off again.
-        starts: opened.bootCount - 1,
-        term: hardState.term,
-        votedFor: hardState.votedFor,
-        snapshot: snapshot && { index, bytes: snapshot.bytes },
-        entries: entries.length,
-        lastIndex: index + entries.length,
-        ...(opened.wasMigrated && { migrates: true }),
-      };
+      const { storage, bootCount, wasMigrated } = await openDataDirectory({ ...options, ...identity });
+      try {
+        const { hardState, snapshot, entries } = await storage.load();
+        const index = snapshot?.meta.index ?? 0;
+        if (snapshot !== null) await checkData(storage, snapshot, directory);
+        return {
+          // Opening the directory for this inspection counted as a start, which is taken off again.
+          starts: bootCount - 1,
+          term: hardState.term,
+          votedFor: hardState.votedFor,
+          snapshot: snapshot && { index, bytes: snapshot.bytes },
+          entries: entries.length,
+          lastIndex: index + entries.length,
+          ...(wasMigrated && { migrates: true }),
+        };
+      } finally {
+        await storage.close();
+      }
     },
   };
 }

@@ -122,10 +122,6 @@ export class LogStorage implements RaftStorage {
     else await (this.#tidying ??= this.#deleteCovered().finally(() => (this.#tidying = null)));
   }
 
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
-  }
-
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;

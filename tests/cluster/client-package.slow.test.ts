@@ -90,6 +90,13 @@ it('Jest requires both entries with its default settings', () => {
   expect(JSON.parse(report)).toMatchObject({ numPassedTests: 1, success: true });
 });
 
+it('its bundles have no `using`, which older releases of webpack and ncc cannot parse', () => {
+  const files = ['index.mjs', 'index.cjs', 'postgres.mjs', 'postgres.cjs'];
+  expect(files.filter((file) => /\busing [\w$]+ =/.test(readFileSync(join(PACKAGE, file), 'utf8')))).toEqual(
+    [],
+  );
+});
+
 it('its README links only to files of the package', () => {
   const links = readFileSync(join(PACKAGE, 'README.md'), 'utf8').match(/(?<=\]\()[^)]+/g)!;
   expect(links.filter((link) => !existsSync(join(PACKAGE, link)))).toEqual([]);

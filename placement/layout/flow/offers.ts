@@ -25,7 +25,7 @@ export class Offers extends CostTable {
   readonly #rows: RowTable;
   /** The row of each position, or 0 if it has none. */
   readonly #rowOf: Int32Array;
-  /** The result of `at` for each entry of `known`, if `#hasKnownCosts` says so for the shard. */
+  /** The result of `costOn` for each entry of `known`, if `#hasKnownCosts` says so for the shard. */
   readonly #knownCosts: Float64Array;
   readonly #hasKnownCosts: Uint8Array;
   /** The shard of the position that was read last, and the shard that `ShardCosts` describes. */
@@ -69,7 +69,7 @@ export class Offers extends CostTable {
     return this.#problem.costs.at(b);
   }
 
-  /** Like `at`, for the broker that the shard has at index `i` of `known`. */
+  /** Like `costOn`, for the broker that the shard has at index `i` of `known`. */
   atKnown(i: number): number {
     const s = this.#shard;
     if (this.#hasKnownCosts[s] === 0) {
@@ -80,7 +80,7 @@ export class Offers extends CostTable {
     return this.#knownCosts[i]!;
   }
 
-  /** Drops the rows of a shard. Call it whenever one of its positions has moved, which changes no result of `at`. */
+  /** Drops the rows of a shard. Call it whenever one of its positions has moved, which changes no result of `costOn`. */
   forget(s: number): void {
     const { first, end } = this.#problem.positions;
     for (let position = first[s]!; position < end[s]!; position++) this.#rowOf[position] = 0;

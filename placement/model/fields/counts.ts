@@ -6,7 +6,7 @@ export function addTo<Key>(counts: Map<Key, number>, key: Key, by: number): void
   else counts.set(key, count);
 }
 
-/** Returns the value under a key, which is made first if there is none. */
+/** Returns the value under a key, which is made first if there is none. The console runs this code, and Firefox 140 lacks `getOrInsertComputed`. */
 export function entryOf<Key, Value>(values: Map<Key, Value>, key: Key, make: () => Value): Value {
   let value = values.get(key);
   if (value === undefined) values.set(key, (value = make()));

@@ -3,7 +3,7 @@ import { isServing, resourceKey, type Assignment } from '../../../placement/mode
 import { EvenkeelError } from '../../errors.ts';
 import type { Demo } from '../../wire/index.ts';
 import { sleep } from '../../platform/waits.ts';
-import { type Dev } from './start.ts';
+import type { Dev } from './start.ts';
 
 const MAX_RESOURCES = 6;
 const MOVES_PER_RESOURCE = 3;

@@ -46,7 +46,10 @@ export class Engine<C extends Copy> {
 
   async position(peer?: Peer, limitMs = this.#answerMs): Promise<Position> {
     const { epoch, end } = Object(await this.#call('position', limitMs, () => this.copy.position(peer)));
-    return { epoch: counted(epoch, 'the epoch of position'), end: counted(end, 'the end of position') };
+    return {
+      epoch: countOrThrow(epoch, 'the epoch of position'),
+      end: countOrThrow(end, 'the end of position'),
+    };
   }
 
   async progress(awaited: number): Promise<Progress> {
@@ -55,13 +58,13 @@ export class Engine<C extends Copy> {
     );
     if (typeof followers !== 'object' || followers === null || Symbol.iterator in followers)
       throw new TypeError('the followers of progress must be a plain object');
-    for (const offset of Object.values(followers)) counted(offset, 'the offset of a follower');
-    return { end: counted(end, 'the end of progress'), followers };
+    for (const offset of Object.values(followers)) countOrThrow(offset, 'the offset of a follower');
+    return { end: countOrThrow(end, 'the end of progress'), followers };
   }
 
   async sizeBytes(): Promise<number | undefined> {
     const size = await this.#call('sizeBytes', this.#answerMs, async () => this.copy.sizeBytes?.());
-    return size === undefined ? size : counted(size, 'sizeBytes');
+    return size === undefined ? size : countOrThrow(size, 'sizeBytes');
   }
 
   standBy(): Promise<unknown> {
@@ -121,7 +124,7 @@ export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Prom
   });
 }
 
-function counted(value: unknown, what: string): number {
+function countOrThrow(value: unknown, what: string): number {
   if (isCount(value)) return value;
   throw new TypeError(
     `${what} must be a whole number from 0, not ${typeof value === 'number' ? value : typeof value}`,

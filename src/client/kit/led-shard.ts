@@ -416,6 +416,7 @@ export class LedShard implements Leadership {
     return this.#set.needsOffsetReports;
   }
 
+  /** Returns a report with the offsets of the leader and its followers, and no change. */
   offsets(): ShardReportMessage {
     return this.#set.offsets(this.log.end);
   }

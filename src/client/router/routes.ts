@@ -266,7 +266,7 @@ export class Routes {
   }
 
   #table(resource: string): Table {
-    const table = this.#tables.getOrInsertComputed(resource, () => ({
+    return this.#tables.getOrInsertComputed(resource, () => ({
       id: resource,
       shards: 0,
       isExclusive: true,
@@ -277,12 +277,10 @@ export class Routes {
       copies: this.#namesCopies ? new Map() : null,
       brokers: this.#brokers,
     }));
-    return table;
   }
 
   #broker(id: string): { current: Leader | null } {
-    const broker = this.#brokers.getOrInsertComputed(id, () => ({ current: null }));
-    return broker;
+    return this.#brokers.getOrInsertComputed(id, () => ({ current: null }));
   }
 }
 

@@ -159,7 +159,7 @@ const READERS: Record<ActionName, Reader> = {
   join: (value, name) => {
     const broker = checked(ACTIONS.join, value, name);
     throwIfProblem(name, joinProblem(broker));
-    return { type: 'join', broker: broker };
+    return { type: 'join', broker };
   },
   drain: (value, name) => ({ type: 'drain', broker: checked(id, value, name) }),
   undrain: (value, name) => ({ type: 'undrain', broker: checked(id, value, name) }),
@@ -172,7 +172,7 @@ const READERS: Record<ActionName, Reader> = {
     const { id: broker, ...change } = checked(ACTIONS.override, value, name);
     const problem = commandProblem({ type: 'overrideBroker', broker, change });
     throwIfProblem(name, problem);
-    return { type: 'override', broker, change: change };
+    return { type: 'override', broker, change };
   },
   down: (value, name) => ({ type: 'down', broker: checked(id, value, name) }),
   up: (value, name) => ({ type: 'up', broker: checked(id, value, name) }),
@@ -195,7 +195,7 @@ const READERS: Record<ActionName, Reader> = {
   create: (value, name) => {
     const resource = resourceRow(completeResource(checked(ACTIONS.create, value, name)));
     throwIfProblem(name, resourceProblem(resource));
-    return { type: 'create', resource: resource };
+    return { type: 'create', resource };
   },
   delete: (value, name) => ({
     type: 'delete',
@@ -212,7 +212,7 @@ const READERS: Record<ActionName, Reader> = {
     const patch = givenSettings(given, name);
     const probe = { ...brokerSchema.parse({ id: broker }), ...patch };
     throwIfProblem(name, brokerProblem(probe));
-    return { type: 'setBroker', id: broker, patch: patch };
+    return { type: 'setBroker', id: broker, patch };
   },
   setResource: (value, name) => {
     const { kind, name: resource, ...given } = checked(ACTIONS.setResource, value, name);
@@ -229,13 +229,13 @@ const READERS: Record<ActionName, Reader> = {
     };
     const key = resourceKey(probe);
     throwIfProblem(name, resourceProblem(probe));
-    return { type: 'setResource', resource: key, patch: patch };
+    return { type: 'setResource', resource: key, patch };
   },
   ...MANY_READERS,
   setPolicy: (value, name) => {
     const patch = givenSettings(checked(ACTIONS.setPolicy, value, name), name);
     throwIfProblem(name, policyProblem(patch));
-    return { type: 'setPolicy', patch: patch };
+    return { type: 'setPolicy', patch };
   },
   move: (value, name) => {
     const { shard, to, role, from, replace } = checked(ACTIONS.move, value, name);

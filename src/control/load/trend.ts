@@ -1,8 +1,7 @@
-import { sum } from '../../platform/sum.ts';
-
 // The reports of one shard's load, as means over spans of several lengths.
 // Example: a shard has 10 a second, and 1,000 more for 30 s in every 5 minutes. Its last eight reports are 10 or 1,010,
 // and say nothing. Its last five blocks of 32 reports are all near 110, so 110 is its load.
+import { sum } from '../../platform/sum.ts';
 
 /** Brokers report this many times in a window. The time between two reports is called a *tick*. */
 export const REPORTS_PER_WINDOW = 6;

@@ -3,7 +3,7 @@ import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import type { Outages } from '../outages/outages.ts';
 import { withFindings } from '../planner/plan-summary.ts';
-import type { CallName, InputOf, SubjectOf } from '../planner/calls.ts';
+import type { InputOf, Question } from '../planner/calls.ts';
 import type { AnswerOf } from '../planner/host.ts';
 import { Layouts } from './layouts.ts';
 import { PlanReads } from './plan-reads.ts';
@@ -59,7 +59,7 @@ export class Passes {
   }
 
   /** Returns the answer to an operator's question, from the same input that a pass uses. */
-  ask<Name extends CallName>(name: Name, subject: SubjectOf<Name>): Promise<AnswerOf<Name>> {
+  ask<Name extends Question>(name: Name, subject: InputOf<Name>['subject']): Promise<AnswerOf<Name>> {
     return this.#options.host.call(name, () => ({ ...this.#runner.input(), subject }) as InputOf<Name>);
   }
 

@@ -57,14 +57,18 @@ export class PlanReads {
   /** Explains a shard by the stored layout, and adds what the last layout has found about the shard. */
   async explain(shard: string): Promise<Answer<Explanation | null>> {
     const { host, clock } = this.#options;
-    const input = (): PlanInput & { subject: string } => ({ ...this.#input(), subject: shard });
     // The thread of the layouts has the findings, and may be busy for long.
     const askSolver = (): Promise<readonly WaitingRow[]> =>
-      within(clock, LAYOUT_PATIENCE_MS, host.call('findings', input), () => []);
+      within(
+        clock,
+        LAYOUT_PATIENCE_MS,
+        host.call('findings', () => ({ subject: shard })),
+        () => [],
+      );
     const { waiting, unplaceable, unspread } = this.#layouts.latest ?? {};
     const hasFindings = [waiting, unplaceable, unspread].some((rows) => rows !== undefined && rows.size > 0);
     const [explained, findings] = await Promise.all([
-      host.call('explain', input),
+      host.call('explain', () => ({ ...this.#input(), subject: shard })),
       hasFindings ? this.#layouts.unlessLate(askSolver) : null,
     ]);
     const isNew = ({ reason }: WaitingRow): boolean =>

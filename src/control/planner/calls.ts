@@ -63,7 +63,8 @@ export const CALLS = {
   /** Like `fullPlan`, for the current layout. */
   standingPlan: ({ cluster }: Planning, { nowMs, reports, shown }: PlanInput) =>
     standingPlan(cluster, nowMs, reports, shown),
-  findings: ({ solver }: Planning, { subject }: About<string>) => solver.findingsOf(subject),
+  /** It reads no rows, so it can be answered while they are out of date. */
+  findings: ({ solver }: Planning, { subject }: { readonly subject: string }) => solver.findingsOf(subject),
   explain: ({ cluster }: Planning, { nowMs, reports, subject }: About<string>) =>
     explainShard(cluster, nowMs, reports, subject),
   move: ({ cluster }: Planning, { nowMs, reports, subject }: About<MoveRequest>) =>
@@ -80,7 +81,8 @@ export const CALLS = {
 
 export type CallName = keyof typeof CALLS;
 export type InputOf<Name extends CallName> = Parameters<(typeof CALLS)[Name]>[1];
-export type SubjectOf<Name extends CallName> = InputOf<Name> extends About<infer Subject> ? Subject : never;
+/** The calls by which an operator asks about something. */
+export type Question = { [Name in CallName]: InputOf<Name> extends About<unknown> ? Name : never }[CallName];
 export type ResultOf<Name extends CallName> = ReturnType<(typeof CALLS)[Name]>;
 /** The same table, in a form that TypeScript can call with any name. */
 export type Calls = {

@@ -10,7 +10,7 @@ import {
   type ResultOf,
   type Writes,
 } from './calls.ts';
-import { takeSnapshot } from './input.ts';
+import { takeSnapshot, type PlanInput } from './input.ts';
 import { STEPS_PER_MESSAGE } from './messages.ts';
 import type { PlanSummary } from './plan-summary.ts';
 
@@ -62,10 +62,11 @@ export class InlinePlanner implements PlannerHost {
 
   async call<Name extends CallName>(name: Name, input: () => InputOf<Name>): Promise<AnswerOf<Name>> {
     const given = input();
-    const snapshot = takeSnapshot(this.#state, given.nowMs);
+    if (name === 'findings') return this.#calls[name](this.#planning, given) as AnswerOf<Name>;
+    const snapshot = takeSnapshot(this.#state, (given as PlanInput).nowMs);
     const isWrite = name === 'plan' || name === 'layOut';
     if (isWrite) this.#planning.cluster.follow(snapshot);
-    const planning = isWrite || name === 'findings' ? this.#planning : newPlanning(new Cluster(snapshot));
+    const planning = isWrite ? this.#planning : newPlanning(new Cluster(snapshot));
     const result = this.#calls[name](planning, given);
     return (isWrite ? openPlan(result as Writes) : result) as AnswerOf<Name>;
   }

@@ -1,7 +1,6 @@
 import type { AimRow, Assignment, Broker, Plan, Resource } from '../../../placement/model/index.ts';
 import type { Facts } from '../../../placement/walk/index.ts';
-import type { CallName } from './calls.ts';
-import type { PlanInput } from './input.ts';
+import type { CallName, InputOf } from './calls.ts';
 import type { PlanSummary } from './plan-summary.ts';
 
 /**
@@ -65,7 +64,10 @@ export interface Slice {
 }
 
 export type PlannerCall =
-  | { readonly call: CallName; readonly params: { readonly input: PlanInput; readonly facts: Facts } }
+  | {
+      readonly call: CallName;
+      readonly params: { readonly input: InputOf<CallName>; readonly facts?: Facts };
+    }
   | { readonly call: 'rows'; readonly params: { readonly plan: number; readonly list: keyof PlanLists } };
 
 export type ToPlanner =

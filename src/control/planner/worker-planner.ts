@@ -10,7 +10,7 @@ import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { nextTurn } from '../../platform/slices.ts';
 import type { CallName, InputOf } from './calls.ts';
 import { InlinePlanner, type AnswerOf, type OpenPlan, type PlannerHost } from './host.ts';
-import { factsOf, type PlanInput } from './input.ts';
+import { factsOf } from './input.ts';
 import { PlannerLink } from './link.ts';
 import type { DecidedPlan, PlanLists, ShownPlan, Slice } from './messages.ts';
 import { unpackSteps, type PackedSteps } from './packed.ts';
@@ -106,17 +106,22 @@ export class WorkerPlanner implements PlannerHost {
     await this.#ended;
   }
 
-  #callThread(name: CallName, input: () => PlanInput): Promise<unknown> {
+  #callThread(name: CallName, input: () => InputOf<CallName>): Promise<unknown> {
     const ask = <Answer>(link: PlannerLink): Promise<Answer> =>
       link.ask({ call: name, params: { input: input(), facts: factsOf(this.#state) } });
     // The findings need no rows, so they skip the queue.
-    if (name === 'findings') return this.#link === null ? Promise.resolve([]) : ask(this.#link);
-    if (name === 'fullPlan' || name === 'standingPlan')
-      return this.#queue(async (link) => this.#readAll(link, await ask(link)));
-    if (name !== 'plan' && name !== 'layOut') return this.#queue(ask);
+    if (name === 'findings')
+      return this.#link?.ask({ call: name, params: { input: input() } }) ?? Promise.resolve([]);
     // A pass and a layout go ahead of the waiting questions, because each question may visit every shard.
     if (name === 'plan') return this.#queue(async (link) => this.#open(link, await ask(link)), 'first');
-    // A layout's job lasts until it is closed, because a further layout would keep the thread from sending this one.
+    if (name === 'layOut') return this.#layOut(ask);
+    if (name === 'fullPlan' || name === 'standingPlan')
+      return this.#queue(async (link) => this.#readAll(link, await ask(link)));
+    return this.#queue(ask);
+  }
+
+  /** The job lasts until the plan is closed, because a further layout would keep the thread from sending this one. */
+  #layOut(ask: (link: PlannerLink) => Promise<DecidedPlan>): Promise<OpenPlan> {
     const { promise: opened, resolve, reject } = Promise.withResolvers<OpenPlan>();
     const work = async (link: PlannerLink): Promise<void> => {
       const open = this.#open(link, await ask(link));

@@ -91,16 +91,18 @@ class PlannerThread {
 
   #call({ call, params }: PlannerCall): unknown {
     if (call === 'rows') return this.#read(params.plan, params.list);
-    this.#planning.cluster.facts = params.facts;
-    const answer = (): never => CALLS[call](this.#planning, params.input as never) as never;
+    if (params.facts !== undefined) this.#planning.cluster.facts = params.facts;
+    const answer = (): unknown => CALLS[call](this.#planning, params.input as never);
     // The old lists are freed first, so that two large plans are never in memory at once.
     if (call === 'plan' || call === 'layOut') {
       this.#open.delete('writes');
-      return this.#keep(answer());
+      return this.#keep(answer() as Writes);
     }
-    if (call !== 'fullPlan' && call !== 'standingPlan') return answer();
-    this.#open.delete(call);
-    return this.#show(call, answer());
+    if (call === 'fullPlan' || call === 'standingPlan') {
+      this.#open.delete(call);
+      return this.#show(call, answer() as Plan);
+    }
+    return answer();
   }
 
   /** Keeps the steps and aims until the main thread has read them. */

@@ -63,7 +63,14 @@ export async function readWhole(path: string): Promise<Uint8Array | null> {
 export async function replaceFile(path: string, data: Uint8Array): Promise<void> {
   const beside = `${path}.new`;
   try {
-    await writeSynced(beside, data);
+    const file = await open(beside, 'w', 0o600);
+    // On a full disk the close may fail too, and `using` would then hide both codes in a `SuppressedError`.
+    try {
+      await file.writeFile(data);
+      await file.sync();
+    } finally {
+      await file.close();
+    }
     await rename(beside, path);
     await syncDirectory(dirname(path));
   } catch (error) {
@@ -81,15 +88,13 @@ export async function freeBytes(directory: string): Promise<number | null> {
   }
 }
 
-async function writeSynced(path: string, data: Uint8Array): Promise<void> {
-  await using file = await open(path, 'w', 0o600);
-  await file.writeFile(data);
-  await file.sync();
-}
-
 async function syncDirectory(directory: string): Promise<void> {
-  await using handle = await open(directory, 'r');
-  await handle.sync();
+  const handle = await open(directory, 'r');
+  try {
+    await handle.sync();
+  } finally {
+    await handle.close();
+  }
 }
 
 export async function move(from: string, to: string): Promise<void> {

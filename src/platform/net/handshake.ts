@@ -26,15 +26,15 @@ export function handshakeOf({ socket, headers }: IncomingMessage): Handshake {
 
 /** Returns the certificate of the other end; null if it has none, or one that is not trusted. */
 export function verifiedCertificate(socket: TLSSocket): Certificate | null {
-  return verifiedChainOf(socket)?.described ?? null;
+  return verifiedPeerOf(socket)?.described ?? null;
 }
 
 /** Like `verifiedCertificate`, with the intermediates that the other end has sent. */
 export function verifiedChain(socket: TLSSocket): X509Certificate | null {
-  return verifiedChainOf(socket)?.chain ?? null;
+  return verifiedPeerOf(socket)?.chain ?? null;
 }
 
-function verifiedChainOf(socket: TLSSocket): Verified | null {
+function verifiedPeerOf(socket: TLSSocket): Verified | null {
   return certificates.getOrInsertComputed(socket, () => {
     const chain = socket.authorized ? socket.getPeerX509Certificate() : undefined;
     return chain === undefined ? null : { chain, described: describeCertificate(chain) };

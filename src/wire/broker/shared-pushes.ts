@@ -48,8 +48,7 @@ export class SharedPushes {
       this.#byForm.clear();
     }
     const form = `${watchId} ${ownBrokers}`;
-    const message = this.#byForm.getOrInsertComputed(form, () => this.#share(build()));
-    return message;
+    return this.#byForm.getOrInsertComputed(form, () => this.#share(build()));
   }
 
   /**

@@ -6,6 +6,7 @@ import type {
   PlannedMove,
   Step,
 } from '../../../../placement/model/index.ts';
+import { sum } from '../../../platform/sum.ts';
 import { WAITS } from '../../../../placement/model/layout/plan.ts';
 import { riskSentences } from '../../../../placement/model/layout/zone-risks.ts';
 import { bytesText } from '../../../platform/text/byte-sizes.ts';
@@ -129,13 +130,11 @@ function conflictLines(conflicts: Findings['conflicts']): string[] {
 function linesByReason(
   rows: readonly { shard: string; reason: string; detail: string; count?: number }[],
 ): string[] {
-  const groups = new Map<string, { first: string; more: number }>();
-  for (const { shard, reason, detail, count = 1 } of rows) {
-    groups.getOrInsert(`${reason}: ${detail}`, { first: shard, more: -1 }).more += count;
-  }
-  return [...groups].map(
-    ([why, { first, more }]) => `${first}${more === 0 ? '' : ` and ${more} more`}: ${why}`,
-  );
+  const groups = Map.groupBy(rows, ({ reason, detail }) => `${reason}: ${detail}`);
+  return Array.from(groups, ([why, all]) => {
+    const more = sum(all.map(({ count = 1 }) => count)) - 1;
+    return `${all[0]!.shard}${more === 0 ? '' : ` and ${more} more`}: ${why}`;
+  });
 }
 
 /** Returns a line for each change that is due later. */

@@ -110,7 +110,7 @@ function addCreate(token: CliCommand, environment: CliEnvironment): void {
  * stored.
  */
 async function intoNewFile(path: string, text: () => Promise<string>): Promise<void> {
-  await using file = await open(path, 'wx', 0o600).catch((error: Error) => {
+  const file = await open(path, 'wx', 0o600).catch((error: Error) => {
     throw new EvenkeelError('invalid_argument', `--out must name a new file: ${error.message}`);
   });
   try {
@@ -118,6 +118,8 @@ async function intoNewFile(path: string, text: () => Promise<string>): Promise<v
   } catch (error) {
     await rm(path);
     throw error;
+  } finally {
+    await file.close();
   }
 }
 
