@@ -97,10 +97,11 @@ export function Plan(): JSX.Element {
 }
 
 function Outlook({ plan }: { readonly plan: Planned }): JSX.Element {
-  const leaders = useQuery('placement.shares', {
-    resources: mostMoved(plan).join(),
-    limit: COMPARED_STREAMS,
-  });
+  const resources = mostMoved(plan).join();
+  const leaders = useQuery(
+    'placement.shares',
+    resources === '' ? { limit: 0 } : { resources, limit: COMPARED_STREAMS },
+  );
   const copies = useQuery(...COPY_TOTALS);
   const brokers = useBrokers();
   const readAtMs = useMemo(Date.now, [plan]);

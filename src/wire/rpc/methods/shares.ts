@@ -5,7 +5,7 @@ import { mapInSlices, stepsInSlices } from '../../../platform/slices.ts';
 import { rankShares, withShares } from '../../../views/index.ts';
 import { keyHasText } from '../../../views/key-search.ts';
 import { defineRead } from '../method.ts';
-import { counterSchema, resourceKeySchema } from '../schemas/common.ts';
+import { counterSchema, resourceKeySchema, resourceKeysSchema } from '../schemas/common.ts';
 import { zoneFields } from '../schemas/zones.ts';
 
 const MAX_LIST_CHARS = 8_192;
@@ -37,7 +37,10 @@ const shares = defineRead({
         'only resources whose key contains this text, in any letter case. The prefix `stream:` counts only if the text has a colon',
       ),
     resource: resourceKeySchema.optional().describe('only this resource, such as `orders` or `cache:kv`'),
-    resources: z.string().max(MAX_LIST_CHARS).optional().describe('only these keys, separated by commas'),
+    resources: resourceKeysSchema
+      .max(MAX_LIST_CHARS)
+      .optional()
+      .describe('only these resources, separated by commas'),
     offset: counterSchema.default(0).describe('leave out this many rows'),
     limit: z.int().min(0).max(MAX_PAGE_ROWS).default(50).describe('the most rows to return'),
   },

@@ -49,11 +49,22 @@ export const shardSchema = checkedString((shard) =>
   .overwrite(withKind)
   .describe('the shard, as in `stream:orders/3`');
 /** The key of a resource, such as `cache:kv`. Without a kind it is a stream. */
-export const resourceKeySchema = checkedString((key) =>
-  parseResource(key) === null
+export const resourceKeySchema = checkedString(resourceProblem).overwrite(withKind);
+
+/** Resources in one string with commas, as the query of a URL can carry them. */
+export const resourceKeysSchema = checkedString(
+  (keys) =>
+    keys
+      .split(',')
+      .map(resourceProblem)
+      .find((problem) => problem !== null) ?? null,
+).overwrite((keys) => keys.split(',').map(withKind).join());
+
+function resourceProblem(key: string): string | null {
+  return parseResource(key) === null
     ? `${quote(key)} is not a resource: write its name, as in orders or cache:kv`
-    : null,
-).overwrite(withKind);
+    : null;
+}
 export const selectorSchema = checkedString(selectorProblem).describe(
   'only resources whose labels meet every term, as in `team=web,env!=test,backup,!legacy`',
 );

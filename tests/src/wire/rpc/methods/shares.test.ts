@@ -40,6 +40,8 @@ describe('placement.shares', () => {
     const audit = { items: [{ resource: 'stream:audit' }], total: { counts: [1, 1, 5] } };
     expect(await shares({ offset: 1 })).toMatchObject({ ...audit, matches: 2 });
     expect(await shares({ search: 'AUD' })).toMatchObject({ ...audit, matches: 1, outOfLevel: 0 });
+    expect(await shares({ resources: 'audit,cache:none' })).toMatchObject({ ...audit, matches: 1 });
+    await expect(shares({ resources: 'audit,' })).rejects.toThrow('"" is not a resource');
   });
 
   it('works without brokers and resources', async () => {
