@@ -51,7 +51,12 @@ const hasRandomRuns = ({ path }: TestFile): boolean =>
   /\bscaled\(|storage-conformance/.test(readFileSync(join(import.meta.dirname, path), 'utf8'));
 
 /** Time limits only end a test that hangs. They leave room for a machine that is busy with other work. */
-const QUICK = { testTimeout: 120_000, hookTimeout: 120_000, maxWorkers: '100%' };
+const QUICK = {
+  testTimeout: 120_000,
+  hookTimeout: 120_000,
+  expect: { poll: { timeout: 60_000 } },
+  maxWorkers: '100%',
+};
 const PATIENT = { ...QUICK, testTimeout: 600_000 };
 /** Makes all random runs instead of a tenth: see `tests/support/scale.ts`. */
 const ALL_RUNS = { env: { TEST_RUNS: process.env['TEST_RUNS'] ?? '1' } };

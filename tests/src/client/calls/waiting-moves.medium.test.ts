@@ -40,7 +40,7 @@ it('background work that awaits a call to its own shard delays no move', async (
     },
   );
   armed.resolve();
-  await vi.waitUntil(() => calls > 10);
+  await vi.waitUntil(() => calls > 10, 60_000);
   await cluster.move('keys', 0, 'w2');
 
   expect(w1.metrics().find(({ name }) => name.endsWith('hand_over_timeouts_total'))?.value).toBe(0);
