@@ -8,7 +8,6 @@ import { defineRead } from '../method.ts';
 import { counterSchema, resourceKeySchema, resourceKeysSchema } from '../schemas/common.ts';
 import { zoneFields } from '../schemas/zones.ts';
 
-const MAX_LIST_CHARS = 8_192;
 const MAX_PAGE_ROWS = 200;
 const MAX_SEARCH_CHARS = 512;
 
@@ -37,10 +36,7 @@ const shares = defineRead({
         'only resources whose key contains this text, in any letter case. The prefix `stream:` counts only if the text has a colon',
       ),
     resource: resourceKeySchema.optional().describe('only this resource, such as `orders` or `cache:kv`'),
-    resources: resourceKeysSchema
-      .max(MAX_LIST_CHARS)
-      .optional()
-      .describe('only these resources, separated by commas'),
+    resources: resourceKeysSchema.optional().describe('only these resources, separated by commas'),
     offset: counterSchema.default(0).describe('leave out this many rows'),
     limit: z.int().min(0).max(MAX_PAGE_ROWS).default(50).describe('the most rows to return'),
   },

@@ -27,8 +27,8 @@ import {
 } from '../../../command/index.ts';
 
 /** A string for which `problem` returns `null`. */
-function checkedString(problem: (text: string) => string | null): z.ZodString {
-  return z.string().check((context) => {
+function checkedString(problem: (text: string) => string | null, base = z.string()): z.ZodString {
+  return base.check((context) => {
     const message = problem(context.value);
     if (message !== null) context.issues.push({ code: 'custom', message, input: context.value });
   });
@@ -49,18 +49,20 @@ export const shardSchema = checkedString((shard) =>
   .overwrite(withKind)
   .describe('the shard, as in `stream:orders/3`');
 /** The key of a resource, such as `cache:kv`. Without a kind it is a stream. */
-export const resourceKeySchema = checkedString(resourceProblem).overwrite(withKind);
+export const resourceKeySchema = checkedString(resourceKeyProblem).overwrite(withKind);
 
+const MAX_LIST_CHARS = 8_192;
 /** Resources in one string with commas, as the query of a URL can carry them. */
 export const resourceKeysSchema = checkedString(
   (keys) =>
     keys
       .split(',')
-      .map(resourceProblem)
+      .map(resourceKeyProblem)
       .find((problem) => problem !== null) ?? null,
+  z.string().max(MAX_LIST_CHARS, { abort: true }),
 ).overwrite((keys) => keys.split(',').map(withKind).join());
 
-function resourceProblem(key: string): string | null {
+function resourceKeyProblem(key: string): string | null {
   return parseResource(key) === null
     ? `${quote(key)} is not a resource: write its name, as in orders or cache:kv`
     : null;

@@ -42,6 +42,7 @@ describe('placement.shares', () => {
     expect(await shares({ search: 'AUD' })).toMatchObject({ ...audit, matches: 1, outOfLevel: 0 });
     expect(await shares({ resources: 'audit,cache:none' })).toMatchObject({ ...audit, matches: 1 });
     await expect(shares({ resources: 'audit,' })).rejects.toThrow('"" is not a resource');
+    await expect(shares({ resources: ','.repeat(9_000) })).rejects.toThrow(/^(?!.*not a resource).*8,?192/);
   });
 
   it('works without brokers and resources', async () => {
