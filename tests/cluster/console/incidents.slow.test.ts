@@ -68,7 +68,8 @@ it('two of three brokers are frozen while nobody appends', async () => {
   await expectOnEveryPage(page, [NO_OUTAGE, NO_LACK, /\borders(\/\d| stream) served/], {
     resources: 'orders stream 3 shards refuse appends',
     'resource/stream:orders': /Copies in sync 3 of 9 Needs attention/,
-    shards: /orders\/0 refuses appends .*b2 down b3 down/,
+    // If one lease ends before the other, `minInSync` still lets that broker leave the copies in sync.
+    shards: /orders\/0 refuses appends \D*b1 b2 (down b3 down|down b3 out of sync|out of sync b3 down)/,
     'shard/stream:orders/0': /State refuses appends .*Copies in sync 1 of 3/,
     'broker/b2': /State down .*Needs attention/,
     plan: 'where the layout wants it, but 3 shards refuse appends',
