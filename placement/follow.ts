@@ -71,11 +71,15 @@ export function followLayout(pass: Pass, { solution, awaited, relieves, findings
   // A stopping broker cannot wait long for the layout that says where its leaderships fit best.
   if (awaited !== 'due') handOverForShutdown(pass, 'brokers', adopted?.decided.aims);
   // A layout that is being computed would not know of moves that start now.
-  if (awaited === undefined || awaited === 'postponed') {
+  const isLayoutUnderWay = awaited !== undefined && awaited !== 'postponed';
+  if (!isLayoutUnderWay) {
     replaceFailedCopies(pass, hold);
     startMoves(pass, queue, hold, (entry) => explainer().why({ ...entry, shard: entry.row.shard }));
   }
-  if (relieves) handOverAll(pass, reliefMoves(pass, events[0]?.atMs ?? Infinity));
+  // A relief counts on a later layout to take its moves into account. The layout under way answers the events, so
+  // they promise no later one.
+  const settlingSinceMs = isLayoutUnderWay ? Infinity : (events[0]?.atMs ?? Infinity);
+  if (relieves) handOverAll(pass, reliefMoves(pass, settlingSinceMs));
   for (const deadlineMs of [dueAtMs, header?.expiresAtMs]) pass.wakeAt(deadlineMs ?? 0);
 
   const isPending = awaited !== undefined || events.length > 0;

@@ -11,7 +11,7 @@ import { TIMES } from '../times.ts';
  * or a settle time. While all workers are ready this does nothing, because the layout then decides, and may
  * weigh loads.
  *
- * @param settlingSinceMs - the time of the first event that no layout has answered; `Infinity` if there is
+ * @param settlingSinceMs - the time of the first event that waits for a layout to begin; `Infinity` if there is
  * none
  */
 export function* reliefMoves(pass: ServicePass, settlingSinceMs: number): Iterable<ServiceMove> {
