@@ -1191,8 +1191,8 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     edits: [
       {
         file: 'placement/follow.ts',
-        find: "awaited === undefined || awaited === 'postponed'",
-        replace: 'awaited === undefined',
+        find: "awaited !== undefined && awaited !== 'postponed'",
+        replace: 'awaited !== undefined',
       },
     ],
   },
