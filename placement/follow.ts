@@ -2,6 +2,7 @@
 import { reasons, type Reasons } from './layout/index.ts';
 import {
   compareShards,
+  EVENTS,
   findHolder,
   hasBalancedLeaders,
   isLive,
@@ -38,6 +39,8 @@ export interface Course {
   readonly solution?: Solution | undefined;
   /** Present if a new layout is needed. See `LayoutProgress.delay`. */
   readonly awaited?: 'due' | 'late' | 'writing' | 'postponed' | undefined;
+  /** See `LayoutProgress.answers`. */
+  readonly answers?: number | undefined;
   /** Whether workers over their quota hand shards over. Only one thread may decide that. */
   readonly relieves: boolean;
   readonly findings?: Findings | undefined;
@@ -57,7 +60,8 @@ export function reasonsOf({ cluster, nowMs, reports }: Pass): Reasons {
   return reasons(cluster.snapshotAt(nowMs), reports.late);
 }
 
-export function followLayout(pass: Pass, { solution, awaited, relieves, findings, explainer }: Course): Run {
+export function followLayout(pass: Pass, course: Course): Run {
+  const { solution, awaited, answers = Infinity, relieves, findings, explainer } = course;
   const { cluster, nowMs } = pass;
   const { adopted = null, preview = null } = solution ?? {};
   const header = adopted?.decided.header ?? cluster.facts.layout;
@@ -76,10 +80,11 @@ export function followLayout(pass: Pass, { solution, awaited, relieves, findings
     replaceFailedCopies(pass, hold);
     startMoves(pass, queue, hold, (entry) => explainer().why({ ...entry, shard: entry.row.shard }));
   }
-  // A relief counts on a later layout to take its moves into account. The layout under way answers the events, so
-  // they promise no later one.
-  const settlingSinceMs = isLayoutUnderWay ? Infinity : (events[0]?.atMs ?? Infinity);
-  if (relieves) handOverAll(pass, reliefMoves(pass, settlingSinceMs));
+  if (relieves) {
+    const unread = isLayoutUnderWay ? events.filter(({ serial }) => serial > answers) : events;
+    const nextSinceMs = unread.find(({ cause }) => EVENTS[cause.event].replaces)?.atMs ?? Infinity;
+    handOverAll(pass, reliefMoves(pass, { nextSinceMs, isUnderWay: isLayoutUnderWay }));
+  }
   for (const deadlineMs of [dueAtMs, header?.expiresAtMs]) pass.wakeAt(deadlineMs ?? 0);
 
   const isPending = awaited !== undefined || events.length > 0;

@@ -19,6 +19,8 @@ export interface LayoutProgress {
   readonly last: LastLayout | null;
   /** Whether the next layout is late, is being written after that, or has been put off until the shards are served again. */
   readonly delay?: 'late' | 'writing' | 'postponed';
+  /** The serial of the last event that the layout under way has read, once it has read the rows. */
+  readonly answers?: number;
 }
 
 /** Takes the steps of one cluster that need no new layout. It promotes no copy of a durable shard. */
@@ -30,7 +32,7 @@ export class Walker {
   #vainSearch: { readonly key: string; readonly untilMs: number } | null = null;
 
   /** Decides the next steps towards the stored layout, and whether a new one is needed. */
-  walk(pass: Pass, { last, delay }: LayoutProgress): Run {
+  walk(pass: Pass, { last, delay, answers }: LayoutProgress): Run {
     const vacant = vacancies(pass);
     this.takeUrgentSteps(pass, vacant, delay === 'late' || delay === 'postponed');
     const awaited = needsLayout(pass, vacant, last) ? (delay ?? 'due') : undefined;
@@ -40,7 +42,7 @@ export class Walker {
     this.#followed = followed;
     pass.wakeAt(last?.expiresAtMs ?? 0);
     const explainer = (): Reasons => (this.#reasons ??= reasonsOf(pass));
-    return followLayout(pass, { awaited, relieves: true, explainer });
+    return followLayout(pass, { awaited, answers, relieves: true, explainer });
   }
 
   takeUrgentSteps(pass: Pass, vacant: ReturnType<typeof vacancies>, isLayoutLate: boolean): void {

@@ -6,37 +6,55 @@ import type { ServiceMove } from '../pass-view.ts';
 import { isTrusted } from '../tiers.ts';
 import { TIMES } from '../times.ts';
 
+/** The layouts that will follow the stored one. */
+interface ComingLayouts {
+  /** The time of the first event that will replace the layout, and that no layout has read; `Infinity` if there is none. */
+  readonly nextSinceMs: number;
+  readonly isUnderWay: boolean;
+}
+
 /**
  * Yields hand-overs from workers over their quota to healthy workers under their share, even during a deploy
- * or a settle time. While all workers are ready this does nothing, because the layout then decides, and may
- * weigh loads.
+ * or a settle time. At other times the layout decides, and may weigh loads.
  *
- * @param settlingSinceMs - the time of the first event that waits for a layout to begin; `Infinity` if there is
- * none
+ * A layout that does not know of a hand-over would leave the service uneven for good. So a relief chooses its own
+ * moves only if another layout is sure to follow. Otherwise it only starts moves of the stored layout early.
  */
-export function* reliefMoves(pass: ServicePass, settlingSinceMs: number): Iterable<ServiceMove> {
+export function* reliefMoves(pass: ServicePass, coming: ComingLayouts): Iterable<ServiceMove> {
   const { cluster, policy } = pass;
   if (policy.paused || policy.approval === 'rebalance') return;
   for (const [key, workers] of cluster.workersOf) {
     if (!cluster.resources.has(key) || !cluster.hasOwnPace(`${key}/0`)) continue;
     const service = pass.service(key);
     // If the shards have loads, the current layout may have left a worker with few shards on purpose. Then
-    // only workers that have joined since count as settling.
+    // only workers that have joined since count as waiting for the next one.
     const sinceMs =
-      cluster.assignments.get(`${key}/0`)?.load === undefined && settlingSinceMs < Infinity
+      cluster.assignments.get(`${key}/0`)?.load === undefined && coming.nextSinceMs < Infinity
         ? 0
-        : settlingSinceMs;
-    const isSettling = (to: Broker): boolean =>
-      to.registeredAtMs >= sinceMs || service.balancesAtMs(to) > pass.nowMs;
-    if (workers.some((worker) => service.tierOf(worker) !== 'ready' || isSettling(worker)))
-      yield* relieve(pass, service, isSettling);
+        : coming.nextSinceMs;
+    const awaitsLayout = (to: Broker): boolean => to.registeredAtMs >= sinceMs;
+    const awaitsAims = (to: Broker): boolean => !coming.isUnderWay && service.balancesAtMs(to) > pass.nowMs;
+    if (
+      workers.some(
+        (worker) => service.tierOf(worker) !== 'ready' || awaitsLayout(worker) || awaitsAims(worker),
+      )
+    )
+      yield* relieve(pass, service, { awaitsLayout, awaitsAims });
   }
+}
+
+/** Why a ready worker gets no shards from the layout yet. */
+interface Waits {
+  /** Whether the next layout has yet to give it its share. */
+  readonly awaitsLayout: (to: Broker) => boolean;
+  /** Whether the stored layout's moves to it wait for the service's settle time. */
+  readonly awaitsAims: (to: Broker) => boolean;
 }
 
 function* relieve(
   pass: ServicePass,
   service: Service,
-  isSettling: (to: Broker) => boolean,
+  { awaitsLayout, awaitsAims }: Waits,
 ): Iterable<ServiceMove> {
   const { workers, deploy, quotas } = service;
   if (!workers.some((worker) => quotas.isOver(worker))) return;
@@ -54,6 +72,8 @@ function* relieve(
   });
   const hasSlot = (from: string, to: string): boolean =>
     pass.ephemeralSlots.allows(service.resource, { copied: false, from, to });
+  const waiting = takers.filter(awaitsLayout);
+  const aimedAt = Map.groupBy(takers.filter(awaitsAims), ({ id }): string | undefined => id);
   /** The workers for which no taker is left in this pass. */
   const stuck = new Set<string>();
   for (const row of takers.length === 0 ? [] : service.movable()) {
@@ -67,11 +87,14 @@ function* relieve(
     )
       continue;
     const isHeld = deploy !== null || service.tierOf(from) !== 'ready';
+    const free = isHeld ? takers : waiting;
     const mayTake = (to: Broker): boolean =>
-      (isHeld || isSettling(to)) && quotas.isUnder(to) && hasSlot(from.id, to.id) && pass.mayHold(row, to.id);
-    const to = ownerForSurplus(service, takers.filter(mayTake));
+      quotas.isUnder(to) && hasSlot(from.id, to.id) && pass.mayHold(row, to.id);
+    const candidates = free.length > 0 ? free : (aimedAt.get(row.aim?.leader) ?? []);
+    const to = ownerForSurplus(service, candidates.filter(mayTake));
     if (to === undefined || pass.stopped.by({ row, from: from.id, to: to.id, drops: from.id })) {
-      stuck.add(from.id);
+      // The next row may have another aim.
+      if (free.length > 0) stuck.add(from.id);
       continue;
     }
     yield {

@@ -3,6 +3,8 @@ import type { Postponement } from '../../node/index.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import type { Outages } from '../outages/outages.ts';
+import type { OpenPlan } from '../planner/host.ts';
+import type { PlanInput } from '../planner/input.ts';
 import type { LaidOut } from '../planner/plan-summary.ts';
 import type { PassResults } from './results.ts';
 import type { PassesOptions, PlanRunner } from './runner.ts';
@@ -121,15 +123,20 @@ export class Layouts {
   }
 
   async #layOut(): Promise<LayoutProgress['last']> {
-    const { host, clock } = this.#options;
+    const { host, clock, state } = this.#options;
     const { runner, outages } = this.#parts;
     // A promotion would outdate the layout at once.
     await outages().failover.finishRound();
-    const decision = await this.trouble.watch(runner.decide((input) => host.call('layOut', input)));
+    const ask = (input: () => PlanInput): Promise<OpenPlan> =>
+      host.call('layOut', () => {
+        this.progress = { ...this.progress, answers: state.events.at(-1)?.serial ?? 0 };
+        return input();
+      });
+    const decision = await this.trouble.watch(runner.decide(ask));
     const { laidOut, pending } = decision.open.summary;
     if (this.#phase === 'computing') this.#phase = 'writing';
     // The layout places the new shards now, so the passes no longer do.
-    if (this.#isLate) this.progress = { last: null, delay: 'writing' };
+    if (this.#isLate) this.progress = { ...this.progress, delay: 'writing' };
     if (pending === null) outages().serveFirst.noteAnswered();
     this.latest = { ...laidOut!, revision: this.latest?.revision ?? -1 };
     const { restMs } = await runner.write(decision);
@@ -141,7 +148,7 @@ export class Layouts {
   #noteLate(): void {
     this.#isLate = true;
     for (const wake of this.#waiters) wake();
-    this.#report({ last: null, delay: this.#phase === 'computing' ? 'late' : 'writing' });
+    this.#report({ ...this.progress, delay: this.#phase === 'computing' ? 'late' : 'writing' });
   }
 
   #report(progress: LayoutProgress): void {

@@ -1,25 +1,34 @@
 import { expect, it } from 'vitest';
 import { NEWEST_CLUSTER_VERSION } from '../../../placement/model/features.ts';
 import type { Broker } from '../../../placement/model/index.ts';
+import { Planner } from '../../../placement/planner.ts';
 import { Cluster, Pass } from '../../../placement/walk/index.ts';
 import { Walker, type LayoutProgress } from '../../../placement/walker.ts';
+import { WhatIfCluster } from '../../../placement/what-if/cluster.ts';
 import { layoutHeader } from '../../support/rows.ts';
-import { assignment, broker, NO_REPORTS, resource, snapshot } from '../support/rows.ts';
+import { assignment, broker, NO_REPORTS, policy, resource, snapshot } from '../support/rows.ts';
 import { MODE, pending } from '../support/scene.ts';
 
 const NOW_MS = 1_000_000;
 const LAYOUT = layoutHeader();
 const LABELS = { 'evenkeel/worker/stream:jobs': '12' };
+const WORKERS = ['w1', 'w2', 'w3', 'w4'];
+const JOBS = resource('jobs', 12, { durable: false, constraints: { brokers: LABELS } });
+const ON_FIRST = Array.from({ length: 12 }, (_, n) => assignment(`stream:jobs/${n}`, ['w1']));
 
 /** Counts the hand-overs of one pass, while w1 owns all shards and a join waits for its layout. */
-function countHandOvers(progress: LayoutProgress, first: Partial<Broker> = {}): number {
+function countHandOvers(
+  progress: LayoutProgress,
+  first: Partial<Broker> = {},
+  event = pending('broker_joined', NOW_MS),
+): number {
   const rows = snapshot({
-    brokers: ['w1', 'w2', 'w3', 'w4'].map((id) => broker(id, { labels: LABELS, ...(id === 'w1' && first) })),
-    resources: [resource('jobs', 12, { durable: false, constraints: { brokers: LABELS } })],
-    assignments: Array.from({ length: 12 }, (_, n) => assignment(`stream:jobs/${n}`, ['w1'])),
+    brokers: WORKERS.map((id) => broker(id, { labels: LABELS, ...(id === 'w1' && first) })),
+    resources: [JOBS],
+    assignments: ON_FIRST,
     clusterVersion: NEWEST_CLUSTER_VERSION,
     layout: LAYOUT,
-    events: [pending('broker_joined', NOW_MS)],
+    events: [event],
   });
   return new Walker().walk(new Pass(new Cluster(rows), NOW_MS, NO_REPORTS), progress).result.steps.length;
 }
@@ -36,12 +45,45 @@ it('a worker gives up what exceeds twice its share while events settle', () => {
   expect(countHandOvers({ last: null, delay: 'postponed' })).toBe(6);
 });
 
-it.each([{}, { delay: 'late' }, { delay: 'writing' }] as const)(
+it.each([{}, { answers: 1 }, { delay: 'late', answers: 1 }, { delay: 'writing', answers: 1 }] as const)(
   'ready workers wait for the layout that is under way, since no other would follow: %o',
   (delay) => {
     expect(countHandOvers({ last: null, ...delay })).toBe(0);
   },
 );
+
+it('a join that a late layout has not read brings relief at once', () => {
+  expect(countHandOvers({ last: null, delay: 'late', answers: 0 })).toBe(6);
+});
+
+it('an event after which the layout may stay brings no relief', () => {
+  expect(countHandOvers({ last: null, delay: 'postponed' }, {}, pending('in_sync_changed', NOW_MS))).toBe(0);
+});
+
+it('a service with a long settle time is relieved early, and still ends even', () => {
+  const cluster = new WhatIfCluster({
+    timeMs: NOW_MS,
+    policy: policy(),
+    brokers: [broker('w1', { labels: LABELS })],
+    resources: [{ ...JOBS, settleMs: 8_000 }],
+    assignments: ON_FIRST,
+  });
+  const planner = new Planner(cluster);
+  const countsAfter = (ms: number): number[] => {
+    for (const endMs = cluster.nowMs + ms; cluster.nowMs < endMs; cluster.nowMs += 250) {
+      cluster.beginPass();
+      const { decided, steps } = planner.pass(cluster.nowMs, cluster.reports());
+      if (decided !== null) cluster.adopt(decided);
+      for (const step of steps) cluster.carryOut(step);
+    }
+    return WORKERS.map((id) => cluster.leadershipsOf(id));
+  };
+  countsAfter(1_000);
+  for (const id of WORKERS.slice(1))
+    cluster.putBroker(broker(id, { labels: LABELS, registeredAtMs: cluster.nowMs }));
+  expect(countsAfter(5_000)[0]).toBe(6);
+  expect(countsAfter(30_000)).toEqual([3, 3, 3, 3]);
+});
 
 it('a damped worker is relieved even beside a late layout', () => {
   expect(countHandOvers({ last: null, delay: 'late' }, { damping: MODE })).toBe(9);

@@ -73,3 +73,18 @@ it('a late layout counts the cancellations that it has not seen, but none that w
   await l.advance(600);
   expect(l.commands('layout')).toMatchObject([{ laterCancellations: 1 }]);
 });
+
+it('passes beside a late layout learn which events it has read', async () => {
+  const l = new HandLeader();
+  const note = () => l.state.write((s) => s.noteEvent({ event: 'broker_joined', broker: 'b1' }));
+  note();
+  const { serial } = l.state.view.events.at(-1)!;
+  l.needsLayout = true;
+  l.layoutMs = 5_000;
+  l.term.passes.start();
+  await l.advance(500);
+  note();
+  await l.advance(2_000);
+  expect(l.state.view.events.at(-1)!.serial).toBeGreaterThan(serial);
+  expect(l.planned.at(-1)!.layouts).toEqual({ last: null, delay: 'late', answers: serial });
+});
