@@ -82,8 +82,8 @@ export function followLayout(pass: Pass, course: Course): Run {
   }
   if (relieves) {
     const unread = isLayoutUnderWay ? events.filter(({ serial }) => serial > answers) : events;
-    const nextSinceMs = unread.find(({ cause }) => EVENTS[cause.event].replaces)?.atMs ?? Infinity;
-    handOverAll(pass, reliefMoves(pass, { nextSinceMs, isUnderWay: isLayoutUnderWay }));
+    const replacing = unread.filter(({ cause }) => EVENTS[cause.event].replaces);
+    handOverAll(pass, reliefMoves(pass, { replacing, isUnderWay: isLayoutUnderWay }));
   }
   for (const deadlineMs of [dueAtMs, header?.expiresAtMs]) pass.wakeAt(deadlineMs ?? 0);
 

@@ -29,7 +29,7 @@ import {
   type PlacementSnapshot,
 } from './model/index.ts';
 import { collectCauses, replanSome, type Replanned } from './replan.ts';
-import { resourcesOf, withSharers } from './service/index.ts';
+import { resourcesOfCause, withSharers } from './service/index.ts';
 import { MoveQueue, shardsOf, type Cluster, type Pass } from './walk/index.ts';
 
 /** Beside fewer shards than this, all at rest, a whole layout is quick and disturbs nothing. Its figures are also exact. */
@@ -120,14 +120,11 @@ function findConcerned(pass: Pass, vacant: Vacancies, basis: Basis): Set<string>
   const keys = new Set([...vacant.keys(), ...promoted].map((shard) => splitShard(shard).resource));
   const causes = listAllCauses(pass, basis);
   if (causes === null) return null;
-  const resourcesOfCause = ({ broker = '', resource, shard }: Cause): readonly string[] => {
-    // The state names only a few of the shards that have got a leader.
-    if (shard !== undefined) return [splitShard(shard).resource, ...basis.lacking];
-    return resource === undefined ? resourcesOf(cluster.brokers.get(broker)) : [resource];
-  };
-  for (const own of causes.map(resourcesOfCause)) {
+  for (const cause of causes) {
+    const own = resourcesOfCause(cause, cluster.brokers);
     if (own.length === 0) return null;
-    for (const key of own) keys.add(key);
+    // The state names only a few of the shards that have got a leader.
+    for (const key of cause.shard === undefined ? own : [...own, ...basis.lacking]) keys.add(key);
   }
   for (const key of cluster.withUnplaced()) keys.add(key);
   return keys.size === 0 ? null : keys;

@@ -1,5 +1,5 @@
 import { namedResources } from '../model/broker/workers.ts';
-import type { Broker } from '../model/index.ts';
+import { splitShard, type Broker, type Cause } from '../model/index.ts';
 
 type Labelled = Pick<Broker, 'labels'>;
 
@@ -18,6 +18,15 @@ export function resourcesOf({ labels }: Labelled = {}): readonly string[] {
       namedResources(labels).map(({ resource }) => resource),
     );
   return byLabels.get(labels)!;
+}
+
+/** Returns the resources that an event concerns, or an empty list if it may concern all. */
+export function resourcesOfCause(
+  { broker = '', resource, shard }: Cause,
+  brokers: ReadonlyMap<string, Broker>,
+): readonly string[] {
+  if (shard !== undefined) return [splitShard(shard).resource];
+  return resource === undefined ? resourcesOf(brokers.get(broker)) : [resource];
 }
 
 /** Groups the workers by resource, and keeps their order. Workers that are gone are included. */

@@ -1,4 +1,5 @@
-import { isFailing, type Broker } from '../../model/index.ts';
+import { isFailing, type Broker, type PendingEvent } from '../../model/index.ts';
+import { resourcesOfCause } from '../services.ts';
 import type { Service, ServicePass } from '../service.ts';
 import { watchedUntilMs } from './suspects.ts';
 import { ownerForSurplus } from '../next-owner.ts';
@@ -8,8 +9,8 @@ import { TIMES } from '../times.ts';
 
 /** The layouts that will follow the stored one. */
 interface ComingLayouts {
-  /** The time of the first event that will replace the layout, and that no layout has read; `Infinity` if there is none. */
-  readonly nextSinceMs: number;
+  /** The events that will replace the layout, and that no layout has read. */
+  readonly replacing: readonly PendingEvent[];
   readonly isUnderWay: boolean;
 }
 
@@ -23,15 +24,20 @@ interface ComingLayouts {
 export function* reliefMoves(pass: ServicePass, coming: ComingLayouts): Iterable<ServiceMove> {
   const { cluster, policy } = pass;
   if (policy.paused || policy.approval === 'rebalance') return;
+  const replacing = coming.replacing.map(({ atMs, cause }) => ({
+    atMs,
+    keys: resourcesOfCause(cause, cluster.brokers),
+  }));
   for (const [key, workers] of cluster.workersOf) {
     if (!cluster.resources.has(key) || !cluster.hasOwnPace(`${key}/0`)) continue;
     const service = pass.service(key);
+    // The layout for an event of other resources may cover only those.
+    const first = replacing.find(({ keys }) => keys.length === 0 || keys.includes(key));
+    const nextSinceMs = first?.atMs ?? Infinity;
     // If the shards have loads, the current layout may have left a worker with few shards on purpose. Then
     // only workers that have joined since count as waiting for the next one.
     const sinceMs =
-      cluster.assignments.get(`${key}/0`)?.load === undefined && coming.nextSinceMs < Infinity
-        ? 0
-        : coming.nextSinceMs;
+      cluster.assignments.get(`${key}/0`)?.load === undefined && nextSinceMs < Infinity ? 0 : nextSinceMs;
     const awaitsLayout = (to: Broker): boolean => to.registeredAtMs >= sinceMs;
     const awaitsAims = (to: Broker): boolean => !coming.isUnderWay && service.balancesAtMs(to) > pass.nowMs;
     if (

@@ -60,6 +60,14 @@ it('an event after which the layout may stay brings no relief', () => {
   expect(countHandOvers({ last: null, delay: 'postponed' }, {}, pending('in_sync_changed', NOW_MS))).toBe(0);
 });
 
+it.each([
+  ['stream:jobs', 6],
+  ['stream:other', 0],
+])('a change of %s brings %i hand-overs, since its layout may cover it alone', (resource, handOvers) => {
+  const event = { serial: 1, atMs: NOW_MS, cause: { event: 'resource_changed', resource } } as const;
+  expect(countHandOvers({ last: null, delay: 'postponed' }, {}, event)).toBe(handOvers);
+});
+
 it('a service with a long settle time is relieved early, and still ends even', () => {
   const cluster = new WhatIfCluster({
     timeMs: NOW_MS,
