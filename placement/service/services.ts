@@ -1,5 +1,6 @@
 import { namedResources } from '../model/broker/workers.ts';
-import { splitShard, type Broker, type Cause } from '../model/index.ts';
+import type { Broker, Cause } from '../model/index.ts';
+import { splitShard } from '../model/fields/names.ts';
 
 type Labelled = Pick<Broker, 'labels'>;
 
