@@ -39,7 +39,8 @@ export function* reliefMoves(pass: ServicePass, coming: ComingLayouts): Iterable
     const sinceMs =
       cluster.assignments.get(`${key}/0`)?.load === undefined && nextSinceMs < Infinity ? 0 : nextSinceMs;
     const awaitsLayout = (to: Broker): boolean => to.registeredAtMs >= sinceMs;
-    const awaitsAims = (to: Broker): boolean => !coming.isUnderWay && service.balancesAtMs(to) > pass.nowMs;
+    const awaitsAims = (to: Broker): boolean =>
+      !coming.isUnderWay && (replacing.length > 0 || service.balancesAtMs(to) > pass.nowMs);
     if (
       workers.some(
         (worker) => service.tierOf(worker) !== 'ready' || awaitsLayout(worker) || awaitsAims(worker),
@@ -53,7 +54,7 @@ export function* reliefMoves(pass: ServicePass, coming: ComingLayouts): Iterable
 interface Waits {
   /** Whether the next layout has yet to give it its share. */
   readonly awaitsLayout: (to: Broker) => boolean;
-  /** Whether the stored layout's moves to it wait for the service's settle time. */
+  /** Whether the stored layout's moves to it wait for the service's settle time, or for any event to settle. */
   readonly awaitsAims: (to: Broker) => boolean;
 }
 

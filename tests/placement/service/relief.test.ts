@@ -7,7 +7,7 @@ import { Walker, type LayoutProgress } from '../../../placement/walker.ts';
 import { WhatIfCluster } from '../../../placement/what-if/cluster.ts';
 import { layoutHeader } from '../../support/rows.ts';
 import { assignment, broker, NO_REPORTS, policy, resource, snapshot } from '../support/rows.ts';
-import { MODE, pending } from '../support/scene.ts';
+import { aimAt, MODE, pending } from '../support/scene.ts';
 
 const NOW_MS = 1_000_000;
 const LAYOUT = layoutHeader();
@@ -66,6 +66,23 @@ it.each([
 ])('a change of %s brings %i hand-overs, since its layout may cover it alone', (resource, handOvers) => {
   const event = { serial: 1, atMs: NOW_MS, cause: { event: 'resource_changed', resource } } as const;
   expect(countHandOvers({ last: null, delay: 'postponed' }, {}, event)).toBe(handOvers);
+});
+
+it('while the event of a stream settles, a relief starts the moves of the stored layout', () => {
+  const aim = aimAt(['w2']);
+  const rows = snapshot({
+    brokers: WORKERS.map((id) => broker(id, { labels: LABELS })),
+    resources: [JOBS],
+    assignments: ON_FIRST.map((row, n) => (n < 2 ? { ...row, aim } : row)),
+    clusterVersion: NEWEST_CLUSTER_VERSION,
+    layout: LAYOUT,
+    events: [{ serial: 1, atMs: NOW_MS, cause: { event: 'resource_changed', resource: 'stream:other' } }],
+  });
+  const pass = new Pass(new Cluster(rows), NOW_MS, NO_REPORTS);
+  expect(new Walker().walk(pass, { last: null, delay: 'postponed' }).result.steps).toMatchObject([
+    { shard: 'stream:jobs/1', to: 'w2' },
+    { shard: 'stream:jobs/0', to: 'w2' },
+  ]);
 });
 
 it('a service with a long settle time is relieved early, and still ends even', () => {
