@@ -243,6 +243,8 @@ it.for(['sidecar', 'program'])('no descendant outlives kill -9 of the %s', async
   if (process.platform !== 'linux') skip('only Linux shows the sessions of processes');
   const sidecars = await Sidecars.start();
   const w1 = await sidecars.join('w1', STARTED, { HAS_DESCENDANTS: '1' });
+  // A hook that the kill interrupts would add a line to the output.
+  await until('all shards to open', async () => (await ask(w1.port, '/visits/ann')).open.length === SHARDS);
   const { pid, descendants } = await ask(w1.port, '/visits/ann');
   expect(descendants.filter(isRunning)).toHaveLength(3);
   process.kill(victim === 'sidecar' ? w1.process.child.pid! : pid, 'SIGKILL');
