@@ -163,6 +163,7 @@ it('200 workers start at once with one token, and each counts by itself', { time
         address: `127.0.0.1:${n + 1}`,
         resources: { carts: { shards: 200 } },
       },
+      timeoutMs: 100_000,
       onCall: { carts: () => null },
       onError: ({ message }) => void errors.push(message),
     });

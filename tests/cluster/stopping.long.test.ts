@@ -64,11 +64,13 @@ describe('reference brokers under load', () => {
 
   it('report a disk that hangs, and lose no record when the cluster evicts its broker', async () => {
     await rig.inSync();
-    await rig.rpc('placement.policy.set', { evictUnresponsive: true, fenceTimeoutMs: 2_000 });
+    await rig.rpc('placement.policy.set', { fenceTimeoutMs: 2_000 });
     const { leader: id } = (await rig.rows())[0]!;
     rig.hangDisk(id);
     await until('the report', async () => /reports a (slow|failed) disk/.test(await health()));
     await metric(/^evenkeel_broker_disk_health\S* [12]$/m);
+    // An earlier eviction could end the report before the test has seen it.
+    await rig.rpc('placement.policy.set', { evictUnresponsive: true });
     expect([await rig.verify(), await ledBy(id)]).toEqual([[], []]);
     expect(await rig.rpc('broker.show', { id })).toMatchObject({ broker: { evicted: 'unresponsive' } });
     await rig.process(id).kill();
